@@ -24,16 +24,16 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh import Login
-from etcd_component.state import adoption, applied, backend, last_update, record
-from etcd_component.state.values import login_of
-
-_Resource = Mapping[str, Any]
+from etcd_component.state import backend, editing
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.editing import Uninstall
+from etcd_component.state.records.stack import StackRecord
 
 
 def removal(stack: str) -> None:
     """Print what a destroy removes. Raises ReportedError."""
     exported = backend.export_state(stack, secrets=False)
-    for line in (*leaving(last_update.parse(exported)), *_others(exported)):
+    for line in (*leaving(from_export(exported)), *_others(exported)):
         print(line)
 
 
@@ -48,13 +48,13 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     """Destroy a stack; return Pulumi's exit status. Raises ReportedError."""
     recover(stack)
     exported = backend.export_state(stack)
-    previous, others = last_update.parse(exported), _others(exported)
-    if previous.protected:
+    previous, others = from_export(exported), _others(exported)
+    if protected := [name for name, each in previous.clusters.items() if each.protected]:
         raise ReportedError(
             Text(
                 "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
                 " {also} to false, then: etcd-cluster up {stack} && etcd-cluster destroy {stack}",
-                name=min(previous.protected),
+                name=min(protected),
                 also=either("(in a program: safeguard, and protect)", "and `protect`"),
                 stack=stack,
             )
@@ -67,8 +67,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         _confirm("Destroy them, too?", "--all")
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
         _confirm(f"Destroy the stack {stack}?", "--yes")
-    commands = [*filter(_uninstalls, exported["deployment"].get("resources") or ())]
-    failed = unreachable(commands, partial(_relogin, stack))
+    uninstalls = editing.uninstalls(exported["deployment"])
+    failed = unreachable(uninstalls, partial(_relogin, stack))
     if failed:
         say("Login failed on these machines, so nothing can be uninstalled there now:")
         say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
@@ -79,17 +79,18 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
-    if texts := warnings(dependents.harmed(previous, {*map(_owner, commands)} - failed.keys())):
+    reachable = {each.owner for each in uninstalls} - failed.keys()
+    if texts := warnings(dependents.harmed(previous, reachable)):
         say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     # A node that keeps its guard refuses the uninstall, so both are skipped.
-    skip_uninstalls(stack, [each["urn"] for each in commands if _owner(each) in failed])
+    editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in failed])
     try:
         status = pulumi("destroy", stack, **flags)
     finally:
         if failed:
-            skip_uninstalls(stack, ())
+            editing.skip_uninstalls(stack, ())
     if status == 0 and failed:
         say("", "Everything else was destroyed. When these machines are back, run there as root:")
         say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
@@ -99,19 +100,15 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     return status
 
 
-def _unrecorded_claims(previous: last_update.LastUpdate) -> Iterator[str]:
+def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
     """The machines that got the agent, and whose claim Pulumi may have missed.
 
     The claim may also have been refused because of another stack's member. With `--owner`, the
     command leaves that alone.
     """
     for name, instance in previous.instances.items():
-        cluster = record.cluster_record(previous, instance.cluster)
-        if (
-            cluster.of(name).has_agent
-            and cluster.owner
-            and not (instance.contacted or instance.lost)
-        ):
+        cluster = previous.cluster(instance.cluster)
+        if instance.has_agent and cluster.owner and not (instance.is_claimed or instance.lost):
             command = f"etcd-node uninstall --cluster {instance.cluster} --name {name}"
             yield f"  {name} on {instance.address}\n    {command} --owner {cluster.owner}"
 
@@ -124,30 +121,14 @@ def _confirm(question: str, flag: str) -> None:
     raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
 
 
-def _owner(command: _Resource) -> str:
-    """The name of its instance, or of the monitor."""
-    name = resource_names.of_urn(command["urn"])
-    return resource_names.owner_of(name, "node") or resource_names.owner_of(name, "guard") or name
-
-
-def _uninstalls(resource: _Resource) -> bool:
-    # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
-    return (
-        resource["type"] == resource_types.COMMAND
-        and not resource_types.is_foreign(resource)
-        and "delete" in (resource.get("inputs") or {})
-        and not (resource.get("deletedWith") or resource.get("retainOnDelete"))
-    )
-
-
 def unreachable(
-    commands: Sequence[_Resource], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
+    uninstalls: Sequence[Uninstall], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
 ) -> dict[str, tuple[str, str]]:
     """Host and reason for each instance or monitor where a login fails; each is tried once.
 
     `mend` gets the logins that fail, and returns those that it has replaced by working ones.
     """
-    pairs = [(_owner(command), login_of(command["inputs"])) for command in commands]
+    pairs = [(each.owner, each.login) for each in uninstalls]
     tried = [*{login for _, login in pairs}]
     reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
     if failed := [login for login in tried if reasons[login]]:
@@ -168,39 +149,23 @@ def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
     return replaced
 
 
-def by_hand(previous: last_update.LastUpdate, name: str, host: str) -> str:
+def by_hand(previous: StackRecord, name: str, host: str) -> str:
     """What is left on a machine, and the command that removes it as the destroy would have."""
-    node, words = applied.read(previous, name), ["etcd-monitor uninstall"]
+    node, words = previous.machine(name), ["etcd-monitor uninstall"]
     if node.claim is None:
         return f"  {name} on {host} goes with the uninstall of its machine"
     if instance := previous.instances.get(name):
-        if name in adoption.returning(previous, instance.cluster):
+        adoption = previous.cluster(instance.cluster).adoption
+        if name in adoption.returning:
             command = f"etcd-node hand-back --cluster {instance.cluster} --name {name} --yes"
-            if (record := adoption.recorded(previous, instance.cluster)) and record.origin == OURS:
+            if adoption.found and adoption.found.origin == OURS:
                 command = "nothing: any stack can adopt it again"
             return f"  {name} on {host}, which keeps its data\n    {command}"
         words = [f"etcd-node uninstall --cluster {instance.cluster} --name {name}"]
     words += (f"--remove-{what}" for what in node.claim.uninstall_removes)
-    if node.skips_final_snapshot:
+    if node.claim.skips_final_snapshot:
         words.append("--no-final-snapshot")
     return f"  {name} on {host}, data in {node.claim.data_dir}\n    {' '.join(words)} --yes"
-
-
-def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
-    """Change the state so that the deletion of these Commands, and of no others, runs nothing.
-
-    Pulumi runs the `delete` of the outputs. The inputs keep it, so that the next run can restore
-    what an interrupted one has changed. Raises ReportedError.
-    """
-    state, changed = backend.export_state(stack, secrets=False), False
-    for command in filter(_uninstalls, state["deployment"].get("resources") or ()):
-        outputs = command.get("outputs")
-        if outputs and ("delete" in outputs) == (command["urn"] in urns):
-            changed = True
-            if outputs.pop("delete", None) is None:
-                outputs["delete"] = command["inputs"]["delete"]
-    if changed:
-        backend.import_state(stack, state)
 
 
 def _refuse_during_migration(stack: str) -> None:

@@ -5,21 +5,15 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.cli.project import say
-from etcd_component.model import ROOT, Cluster, resource_names, resource_types
+from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.state import backend
-from etcd_component.state.clusters import (
-    clusters,
-    exports,
-    identity,
-    monitor,
-    passwords,
-    trusted,
-)
-from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.clusters import clusters, exports, monitor
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.values import as_secret, replace_secrets, revealed
 
 
@@ -48,10 +42,10 @@ def of_stack(stack: str) -> dict[str, Any]:
 
 def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     """What `run_stack` would export, for the clusters to which clients can log in."""
-    state = parse(exported, resource_types.CLUSTER)
+    previous = from_export(exported, resource_types.CLUSTER)
     values = {name: value for name, value in exports(exported).items() if name == "runbook_url"}
-    for cluster in clusters(exported):
-        for name, value in _of_cluster(state, cluster).items():
+    for cluster in clusters(previous, exports(exported)):
+        for name, value in _of_cluster(previous.cluster(cluster.name), cluster).items():
             values.setdefault(name, {})[cluster.name] = value
     if found := monitor(exported):
         values |= {
@@ -63,21 +57,20 @@ def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     return values
 
 
-def _of_cluster(state: LastUpdate, cluster: Cluster) -> dict[str, Any]:
-    root = passwords(state, resource_names.authentication(cluster.name)).get(ROOT)
-    certificate, key = identity(state, resource_names.admin_certificate(cluster.name))
-    scraper = identity(state, resource_names.monitoring_certificate(cluster.name))
+def _of_cluster(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
+    root, pki = previous.access.applied_root_password, previous.pki
+    certificate, key = pki.certificate(resource_names.admin_certificate(cluster.name)).identity
+    scraper = pki.certificate(resource_names.monitoring_certificate(cluster.name)).identity
     if not (root and key and all(scraper)):
         return {}
-    ca = trusted(state, cluster)
-    users = passwords(state, resource_names.declared_access(cluster.name))
-    users.pop(ROOT, None)
+    # The members' bundles differ during a rotation.
+    ca = "".join(dict.fromkeys(previous.of(each.name).pki["ca.crt"] for each in cluster.instances))
     clients = {
         client.name: ClientBundle.for_client(
             client, cluster, client.password or "", ca, *pair
         ).output
         for client in cluster.settings.clients
-        for pair in [identity(state, resource_names.client(cluster.name, client.name))]
+        for pair in [pki.certificate(resource_names.client(cluster.name, client.name)).identity]
     }
     return {
         "endpoints": list(cluster.endpoints),
@@ -88,6 +81,6 @@ def _of_cluster(state: LastUpdate, cluster: Cluster) -> dict[str, Any]:
         "client_key": as_secret(key),
         "root_password": as_secret(root),
         "clients": as_secret(clients),
-        "user_passwords": as_secret(users),
+        "user_passwords": as_secret(previous.access.applied_passwords),
         "monitoring": as_secret(bundle.output(MonitoredCluster.from_model(cluster, ca, *scraper))),
     }

@@ -24,8 +24,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import HEADING
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import nodes
 
 SECONDS = 130
@@ -51,7 +50,7 @@ def run(stack: str, **flags: Any) -> int:
     return 0 if all(passed for passed, _ in results) else 1
 
 
-def _review(previous: LastUpdate, configuration: Configuration) -> None:
+def _review(previous: StackRecord, configuration: Configuration) -> None:
     """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
     for warning in configuration.warnings:
         say(f"warning: {warning}")
@@ -65,27 +64,27 @@ def _review(previous: LastUpdate, configuration: Configuration) -> None:
         raise InvalidInventory(errors)
 
 
-def _adoptable(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def _adoptable(previous: StackRecord, cluster: Cluster) -> Cluster:
     """The cluster, with `adopt` only if that is to come. Raises InvalidInventory as `up` would."""
     if not cluster.settings.adopt:
         return cluster
     if errors := refusals(previous, [cluster], adoption_refusals.problems):
         raise InvalidInventory(errors)
-    if adoption.pending(previous, cluster):
-        return inspected(previous, cluster, releases.published()).cluster
+    if adoption.pending(previous.cluster(cluster.name), cluster):
+        return inspected(previous.cluster(cluster.name), cluster, releases.published()).cluster
     return replace(cluster, settings=replace(cluster.settings, adopt=None))
 
 
 def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
     """Whether the node has passed, and one or several lines about it."""
-    login, previous = instance.node.login, stack.previous
+    login, previous = instance.node.login, stack.previous.cluster(cluster.name)
     arguments = ["preflight", *_options(cluster, instance, stack.owner(cluster.name) or _NO_OWNER)]
     if restore.needs_age(previous, cluster, instance.name):
         arguments.append("--needs-age")
     advice = ""
-    if machines.moves(previous, instance):
+    if previous.moves(instance):
         arguments += ["--moved-from", previous.instances[instance.name].address]
-    elif instance.name in previous.members(cluster.name):
+    elif instance.name in previous.members:
         advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
     command, stdin = command_line.loaded(arguments, sudo=login.sudo)
     try:

@@ -25,10 +25,11 @@ from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.plan import adoption
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys
-from etcd_component.state import backend, last_update
-from etcd_component.state.clusters import clusters
+from etcd_component.state import backend
+from etcd_component.state.clusters import clusters, exports
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.formats import UnknownFormat
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 AGENT = "agent"
 """As `--ssh-key`: the keys of the SSH agent."""
@@ -75,20 +76,19 @@ class Stack:
         return lambda key: self._flags[key] if key in self._flags else get(key)
 
     @cached_property
-    def previous(self) -> last_update.LastUpdate:
+    def previous(self) -> StackRecord:
         """Its last update; not available if the state is damaged."""
         try:
-            return last_update.parse(self.exported)
+            return from_export(self.exported)
         except UnknownFormat:
             raise
         except ReportedError:
-            return last_update.UNKNOWN  # A damaged state must not hide the backups.
+            return UNAVAILABLE  # A damaged state must not hide the backups.
 
     @property
     def terms(self) -> Terms:
         """The words of messages about it: those of arguments if all its clusters have them."""
-        names = self.previous.names(resource_types.CLUSTER)
-        found = {cluster_record(self.previous, name).terms for name in names}
+        found = {each.terms for each in self.previous.clusters.values()}
         return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
 
     @property
@@ -116,7 +116,10 @@ class Stack:
             if not (site.inventory or site.inventory_file):
                 return None
         configuration = load(self._get, environ, previous=previous, needs_ca=for_update)
-        completed = (adoption.from_record(previous, each) for each in configuration.clusters)
+        completed = (
+            adoption.from_record(previous.cluster(each.name), each)
+            for each in configuration.clusters
+        )
         return replace(configuration, clusters=tuple(completed))
 
     def clusters(self, otherwise: str) -> Sequence[Cluster]:
@@ -131,7 +134,10 @@ class Stack:
             node = replace(instance.node, login=self.login(instance.node.login))
             return replace(instance, node=node)
 
-        found = [adoption.from_record(self.previous, each) for each in clusters(self.exported)]
+        found = [
+            adoption.from_record(self.previous.cluster(each.name), each)
+            for each in clusters(self._of_clusters, exports(self.exported))
+        ]
         if not found:
             raise ReportedError(
                 f"the stack {self.name} has no inventory and no cluster; {otherwise}"
@@ -164,8 +170,12 @@ class Stack:
 
     def owner(self, cluster: str) -> str:
         """The stack's ID on the nodes of a cluster; empty before the first update."""
-        previous = last_update.parse(self.exported, resource_types.CLUSTER)
-        return cluster_record(previous, cluster).owner
+        return self._of_clusters.cluster(cluster).owner
+
+    @cached_property
+    def _of_clusters(self) -> StackRecord:
+        """Its record without the program's other resources. Raises ReportedError."""
+        return from_export(self.exported, resource_types.CLUSTER)
 
 
 def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:

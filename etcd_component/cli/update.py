@@ -8,9 +8,9 @@ from typing import Final
 
 from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
-from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend, last_update
+from etcd_component.state import backend
+from etcd_component.state.decoding.stack import from_export
 
 MAX_BYTES: Final = 128 * 1024
 """Of the variable in which the engine passes the configuration: Linux's `MAX_ARG_STRLEN`."""
@@ -57,11 +57,10 @@ def length(values: Mapping[str, str]) -> int:
 
 
 def _say_how_to_connect(stack: str) -> None:
-    previous = last_update.parse(backend.export_state(stack, secrets=False))
+    previous = from_export(backend.export_state(stack, secrets=False))
     urls = {
-        name: ",".join(f"https://{endpoint}" for endpoint in outputs.get("endpoints", ()))
-        for (kind, name), outputs in sorted(previous.outputs.items())
-        if kind == resource_types.CLUSTER
+        name: ",".join(f"https://{endpoint}" for endpoint in cluster.endpoints)
+        for name, cluster in previous.clusters.items()
     }
     if urls:
         which = f" --cluster {min(urls)}" if len(urls) > 1 else ""
@@ -71,6 +70,6 @@ def _say_how_to_connect(stack: str) -> None:
         if setup := os.environ.get("ETCD_SHELL_SETUP"):
             say(f"  {setup}")
         say(f'  eval "$(etcd-cluster etcdctl {stack}{which})"', "  etcdctl member list -w table")
-    if url := previous.text_output(resource_types.MONITOR, resource_names.MONITOR, "url"):
+    if url := previous.monitor.url:
         say("", f"The monitor answers at {url}. Its dashboards in a browser:")
         say("", f"  etcd-cluster dashboards {stack}")

@@ -39,7 +39,7 @@ from etcd_component.model import Cluster, Monitor, Node, releases, resource_name
 from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 __all__ = ["Configuration", "Plan", "load", "load_clusters", "read_file"]
 
@@ -82,7 +82,7 @@ def load(
     get: GetSetting,
     environ: Mapping[str, str],
     *,
-    previous: LastUpdate | None = None,
+    previous: StackRecord | None = None,
     needs_ca: bool = True,
     offline: bool = False,
 ) -> Configuration:
@@ -95,7 +95,12 @@ def load(
     """
     diagnostics = Diagnostics()
     settings = parse_settings(
-        get, environ, diagnostics, previous=previous or UNKNOWN, needs_ca=needs_ca, offline=offline
+        get,
+        environ,
+        diagnostics,
+        previous=previous or UNAVAILABLE,
+        needs_ca=needs_ca,
+        offline=offline,
     )
     groups = _parse(settings, diagnostics)
     if settings.inventory_file:

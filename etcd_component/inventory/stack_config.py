@@ -28,8 +28,7 @@ from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import ascii_lines
 from etcd_component.ssh.keys import SET_KEY_FROM_FILE
-from etcd_component.state import machines
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 NAMESPACE: Final = "etcd"
 """The project's name, and the namespace of its configuration keys."""
@@ -64,7 +63,7 @@ class BuildContext:
     """The page that alerts link to."""
     has_monitor: bool = False
     """Whether the stack has a monitor; nodes then open the port of their metrics."""
-    previous: LastUpdate = field(default_factory=lambda: UNKNOWN, repr=False)
+    previous: StackRecord = field(default_factory=lambda: UNAVAILABLE, repr=False)
     """The last update, whose clusters keep their version and their CA."""
     needs_ca: bool = True
     """False for a task that works with an expired CA, whatever the state is."""
@@ -86,9 +85,11 @@ class BuildContext:
         settings = self.login_settings
         if self.offline:
             return settings.as_given(options)
-        has_moved = instance is not None and machines.has_moved(self.previous, instance)
+        has_moved = instance is not None and self.previous.cluster(instance.cluster).has_moved(
+            instance
+        )
         if settings.trust_on_first_use or settings.boot_seconds or has_moved:
-            options["history"] = machines.history(self.previous, address, instance)
+            options["history"] = self.previous.history(address, instance)
         return settings.login(**options)
 
     def pop_login_options(self, address: str, fields: dict[str, Any]) -> dict[str, Any]:

@@ -17,7 +17,6 @@ from etcd_component.inventory.values import Located
 from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
-from etcd_component.state import given
 
 _Path = tuple[str, ...]
 _Shape = Mapping[str, "_Shape | Declaration"]
@@ -149,7 +148,7 @@ def check_site(
         fix = f"it with `pulumi config set --secret --path '{path_text(_SETTING, *path)}'`"
         backup = cluster.settings.backup
         if path[1:] == ("etcd_backup", "passphrase") and backup and not backup.encrypted_for:
-            before = given.backup_settings(cluster.previous, cluster.name)
+            before = cluster.previous.declared.get("backup")
             if cluster.previous.available and (not before or before.get("recipients")):
                 problem = f"{reason}, so backups would not be encrypted"
                 diagnostics.error(location, problem, f"set {fix}")

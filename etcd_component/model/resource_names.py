@@ -5,6 +5,7 @@ last update.
 """
 
 import ipaddress
+from collections.abc import Iterable
 from typing import Final, Literal
 
 Step = Literal[
@@ -45,6 +46,15 @@ Step = Literal[
     "tls",
 ]
 """A Command or an upload for one instance, or for the monitor."""
+
+RESTORE_STEPS: Final[tuple[Step, ...]] = (
+    "restore-prepare",
+    "backup-replaced",
+    "restore-stop",
+    "restore-switch",
+    "restore-reset",
+)
+"""The Commands of a restore, in their order."""
 
 Record = Literal[
     "adopted",
@@ -107,6 +117,11 @@ def record(cluster: str, kind: Record) -> str:
     return f"{cluster}-{kind}"
 
 
+def clock(cluster: str) -> str:
+    """The local Command that reads the time."""
+    return f"{cluster}-clock"
+
+
 def safeguard(cluster: str) -> str:
     """The resource that `etcd_safeguard` protects."""
     return f"{cluster}-safeguard"
@@ -145,6 +160,11 @@ def generated_ca(cluster: str, number: int) -> str:
 def ca_number(cluster: str, name: str) -> int | None:
     """The number of the generated CA with that name; None for another resource."""
     return _number(generated_ca(cluster, 1), name)
+
+
+def ca_step(cluster: str, labels: Iterable[str], step: Literal["signs", "trusted"]) -> str:
+    """The Stash that exists once a step of a CA rotation is complete for these CAs."""
+    return "-".join([cluster, "ca", *labels, step])
 
 
 def token_key(cluster: str, generation: int) -> str:

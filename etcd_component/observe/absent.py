@@ -12,8 +12,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
@@ -22,7 +21,7 @@ _NO_PASSWORD = b'{"name": "root"}\n'
 """The command `space` does not log in."""
 
 
-def with_absent_marked(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def with_absent_marked(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """The cluster with the instances marked that the update leaves out. Raises InvalidInventory."""
     if requests.only_removes_clients(previous, cluster):
         reached = _those(_is_up, cluster.present)
@@ -34,7 +33,7 @@ def with_absent_marked(previous: LastUpdate, cluster: Cluster) -> Cluster:
     usable = _those(_has_its_disks, reached)
     if usable == asked:
         return cluster
-    members = _members(cluster_record(previous, cluster.name).owner, usable)
+    members = _members(previous.owner, usable)
     silent = [each.name for each in asked if each not in usable]
     try:
         return absent.left_out(previous, cluster, silent, members) if members else cluster
@@ -44,9 +43,9 @@ def with_absent_marked(previous: LastUpdate, cluster: Cluster) -> Cluster:
         raise
 
 
-def with_kept_preferences(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def with_kept_preferences(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """The cluster with the members marked that cannot be told of other preferred leaders."""
-    joined = previous.members(cluster.name)
+    joined = previous.members
     members = [each for each in cluster.present if each.name in joined and not each.is_absent]
     outdated = [each for each in members if preferred_leaders.is_outdated(previous, cluster, each)]
     # If none answers, the fault may be in `ssh` here, which the provider does not use.

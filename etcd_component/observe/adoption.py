@@ -13,8 +13,7 @@ from etcd_component.plan.root_password import recorded as recorded_password
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state import adoption as records
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.inspection import Inspection, inspect
 
 _MEMBER_IS_DOWN = Finding(
@@ -37,9 +36,11 @@ class Inspected:
     """The members that are known to be still to adopt, by instance."""
 
 
-def inspected(previous: LastUpdate, cluster: Cluster, checksums: releases.Checksums) -> Inspected:
+def inspected(
+    previous: ClusterRecord, cluster: Cluster, checksums: releases.Checksums
+) -> Inspected:
     """Ask all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
-    settings, has_begun = cluster.settings, records.has_begun(previous, cluster.name)
+    settings, has_begun = cluster.settings, previous.adoption.has_begun
     # The update that began the adoption may have read root's password from a node.
     known = recorded_password(previous, cluster) if has_begun and settings.requires_login else ""
     request = Request(
@@ -84,7 +85,7 @@ def _first(
 
 
 def _resumed(
-    previous: LastUpdate, cluster: Cluster, answers: Mapping[Instance, Inspection]
+    previous: ClusterRecord, cluster: Cluster, answers: Mapping[Instance, Inspection]
 ) -> Inspected:
     """Compare the inventory with the members that still run as before.
 
@@ -94,7 +95,7 @@ def _resumed(
     waiting = {
         each: found
         for each, answer in answers.items()
-        if each.name not in previous.members(cluster.name)
+        if each.name not in previous.members
         and isinstance(found := _member(cluster, each, answer), Found)
         and found.origin != OURS
         and not obstacles(found)

@@ -13,7 +13,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
@@ -34,7 +34,7 @@ _TIMED_OUT: Final = "timed out"
 class DriftObserver:
     """Starts to observe when it is created. Uses the logins of the inventory."""
 
-    def __init__(self, clusters: Iterable[Cluster], previous: LastUpdate) -> None:
+    def __init__(self, clusters: Iterable[Cluster], previous: StackRecord) -> None:
         """`previous` has what to compare with."""
         self._deadline = time.monotonic() + SECONDS
         # Private keys are written here; only the owner can read the directory.
@@ -96,7 +96,7 @@ class DriftObserver:
             # The directory is removed when the time is over.
             self._facts[instance.name] = error.strerror or str(error)
 
-    def _query_clusters(self, previous: LastUpdate) -> None:
+    def _query_clusters(self, previous: StackRecord) -> None:
         try:
             clusters = [*desired.formed_clusters(previous)]
         except ReportedError as error:

@@ -20,8 +20,8 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.ssh import Login, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 _PAUSE_SECONDS = 2.0
 _PAUSE_AFTER_DENIAL = 6.0
@@ -53,7 +53,7 @@ class Machine:
         return answer.problem or ("cloud-init has not finished" if is_booting else "")
 
 
-def to_ask(configuration: Configuration, previous: LastUpdate) -> list[Machine]:
+def to_ask(configuration: Configuration, previous: StackRecord) -> list[Machine]:
     """The machines that may boot, have moved, are trusted on first use, or come from Pulumi."""
     instances = {
         each.name: each for cluster in configuration.clusters for each in cluster.instances
@@ -61,10 +61,12 @@ def to_ask(configuration: Configuration, previous: LastUpdate) -> list[Machine]:
     found = []
     for name, node in configuration.nodes.items():
         instance = instances.get(name)
-        is_moving = instance is not None and machines.moves(previous, instance)
+        is_moving = instance is not None and previous.cluster(instance.cluster).moves(instance)
         if is_moving or node.login.boot_seconds or node.login.first_use or node.resource_ids:
-            is_new = machines.history(previous, node.address, instance).is_new and not is_moving
-            is_replaced = instance is not None and replaced_machines.is_replaced(previous, instance)
+            is_new = previous.history(node.address, instance).is_new and not is_moving
+            is_replaced = instance is not None and replaced_machines.is_replaced(
+                previous.cluster(instance.cluster), instance
+            )
             found.append(Machine(name, node, instance, is_new, is_replaced, is_moving))
     return found
 
@@ -107,7 +109,7 @@ def _ask(directory: Path, machine: Machine) -> Answer:
 
 def judge(
     configuration: Configuration,
-    previous: LastUpdate,
+    previous: StackRecord,
     answers: Mapping[Machine, Answer],
     *,
     is_preview: bool,
@@ -115,12 +117,16 @@ def judge(
     """The refusals and warnings that follow from the answers. Pure."""
     found, gone, empty = Diagnostics(), dict[str, str](), set[str]()
     restored = {
-        cluster.name for cluster in configuration.clusters if restore.pending(previous, cluster)
+        cluster.name
+        for cluster in configuration.clusters
+        if restore.pending(previous.cluster(cluster.name), cluster)
     }
     for machine, answer in answers.items():
         login, instance = machine.node.login, machine.instance
         if instance and machine.moves:
-            found.errors += filter(None, [moves.refusal(previous, instance, answer)])
+            found.errors += filter(
+                None, [moves.refusal(previous.cluster(instance.cluster), instance, answer)]
+            )
         elif answer.mismatch and not machine.is_new:
             if instance and answer.mismatch is login:
                 gone[machine.name] = answer.problem
@@ -151,28 +157,28 @@ def judge(
         elif instance and instance.cluster not in restored:
             if _NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
                 empty.add(machine.name)
-            if not machine.is_new and (loss := _loss(previous, instance, answer)):
+            if not machine.is_new and (
+                loss := _loss(previous.cluster(instance.cluster), instance, answer)
+            ):
                 gone[machine.name] = loss
         found.warnings += _first_uses(login, answer.login, is_preview=is_preview)
     found.errors += (
         error
         for cluster in configuration.clusters
-        for error in replaced_machines.refusals(previous, cluster, gone, empty)
+        for error in replaced_machines.refusals(
+            previous.cluster(cluster.name), cluster, gone, empty
+        )
     )
     return found
 
 
-def _loss(previous: LastUpdate, instance: Instance, answer: Answer) -> str:
+def _loss(previous: ClusterRecord, instance: Instance, answer: Answer) -> str:
     """What the machine has lost, unless this update brings it back."""
     member = previous.instances[instance.name]
-    has_data = member.joined and not member.lost
-    if (
-        _NO_DATA in answer.output
-        and has_data
-        and not machines.rejoins(previous, instance, "member")
-    ):
+    has_data = member.is_member and not member.lost
+    if _NO_DATA in answer.output and has_data and not previous.rejoins(instance):
         return f"its machine has no data in {instance.data_dir} (is its disk mounted?)"
-    if _NO_CLAIM in answer.output and not machines.repairs(previous, instance):
+    if _NO_CLAIM in answer.output and not previous.repairs(instance):
         return "it is no longer installed on its machine"
     return ""
 

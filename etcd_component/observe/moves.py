@@ -5,7 +5,7 @@ import shlex
 from pathlib import Path
 
 from etcd_component.advice.text import Text
-from etcd_component.model import Instance, Monitor, resource_names, resource_types
+from etcd_component.model import Instance, Monitor
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import moves
 from etcd_component.remote_agent.command_line import with_sudo
@@ -14,8 +14,8 @@ from etcd_component.shared.machine.owner_file import OWNER_FILE, names_instance
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
 def script(instance: Instance) -> str:
@@ -27,10 +27,12 @@ def script(instance: Instance) -> str:
     )
 
 
-def refusal(previous: LastUpdate, instance: Instance, answer: Answer) -> ConfigurationError | None:
+def refusal(
+    previous: ClusterRecord, instance: Instance, answer: Answer
+) -> ConfigurationError | None:
     """Why the member cannot move, from the answer to `script`; None if it can. Pure."""
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
-    owner = _owner(previous, resource_names.record(instance.cluster, "owner"))
+    owner = previous.owner
     other = record.get("name", "")
     if answer.mismatch:
         reason = answer.problem
@@ -52,9 +54,9 @@ def refusal(previous: LastUpdate, instance: Instance, answer: Answer) -> Configu
     return moves.refusal(previous, instance, reason, fix)
 
 
-def former_address(previous: LastUpdate, monitor: Monitor, directory: Path) -> str:
+def former_address(previous: StackRecord, monitor: Monitor, directory: Path) -> str:
     """The recorded address of the monitor, if it is installed on the machine at its new one."""
-    former, login = machines.other_monitor(previous, monitor), monitor.node.login
+    former, login = previous.monitor.displaced_by(monitor), monitor.node.login
     if not former:
         return ""
     command = with_sudo("sh -s", sudo=login.sudo)
@@ -62,9 +64,5 @@ def former_address(previous: LastUpdate, monitor: Monitor, directory: Path) -> s
         answer = probe.attempt(login, command, f"cat {monitor_paths.OWNER}\n", directory)
     except InspectionError:
         return ""
-    owner = _owner(previous, f"{resource_names.MONITOR}-owner")
+    owner = previous.monitor.owner
     return former if owner in answer.output.split() else ""
-
-
-def _owner(previous: LastUpdate, stash: str) -> str:
-    return str(previous.output(resource_types.STASH, stash, "output"))

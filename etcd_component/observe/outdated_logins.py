@@ -8,14 +8,14 @@ from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.state import deletions, machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.stack import StackRecord
 
 RELOGIN = Command("etcd-cluster relogin")
 
 
 def refusal(
-    previous: LastUpdate,
+    previous: StackRecord,
     registered: Collection[str],
     today: Sequence[Login],
     clusters: Collection[str] | None,
@@ -25,23 +25,27 @@ def refusal(
     `registered` are the names of all Commands of `clusters`; None stands for the whole stack.
     A machine that is off is no reason: it may be back when Pulumi connects.
     """
-    return _refusal(previous, deletions.by_login(previous, registered, clusters), today)
+    deleted: dict[Login, list[str]] = {}
+    for each in previous.deletions:
+        if each.name not in registered and (clusters is None or each.cluster in clusters):
+            deleted.setdefault(each.login, []).append(each.name)
+    return _refusal(previous, deleted, today)
 
 
-def refusal_to_leave(previous: LastUpdate, cluster: Cluster, today: Sequence[Login]) -> str:
+def refusal_to_leave(previous: StackRecord, cluster: Cluster, today: Sequence[Login]) -> str:
     """The same for the members that leave in an update which takes back a destroy."""
-    names = previous.leaving(cluster) if previous.is_partly_destroyed(cluster.name) else ()
-    known = {login: [name] for name in names if (login := machines.claimed_with(previous, name))}
+    record = previous.cluster(cluster.name)
+    names = record.leaving(cluster) if Operation.DESTROY in record.under_way else ()
+    known = {login: [name] for name in names if (login := record.of(name).claimed_with)}
     return _refusal(previous, known, today)
 
 
 def _refusal(
-    previous: LastUpdate, deleted: Mapping[Login, Sequence[str]], today: Sequence[Login]
+    previous: StackRecord, deleted: Mapping[Login, Sequence[str]], today: Sequence[Login]
 ) -> str:
     if not deleted:
         return ""
-    state = deletions.recorded_logins(previous)
-    reasons = for_each(lambda login: logins.outdated(login, today, state), deleted)
+    reasons = for_each(lambda login: logins.outdated(login, today, previous.logins), deleted)
     lines = [
         f"  {join_words(sorted(names))} on {login.user}@{login.host}, port {login.port}: {reason}"
         for (login, names), reason in zip(deleted.items(), reasons, strict=True)

@@ -5,14 +5,14 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.observe import restore_file
 from etcd_component.plan import migration, refused_edits, removals, restore_refusals
 from etcd_component.plan.refusals import refusals
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 
 def errors(
-    previous: LastUpdate,
+    previous: StackRecord,
     configuration: Configuration,
     *,
-    concerned: LastUpdate,
+    concerned: StackRecord,
     whole_stack: bool = True,
     with_restore: bool = True,
 ) -> list[ConfigurationError]:

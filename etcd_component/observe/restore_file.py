@@ -12,10 +12,10 @@ from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.ssh import paths
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the snapshot on this machine cannot be restored."""
     wanted = pending(previous, cluster)
     if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):

@@ -17,18 +17,17 @@ from etcd_component.shared.members.lifecycle import JOINED
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 
 
-def with_progress(previous: LastUpdate, cluster: Cluster, directory: Path) -> Cluster:
+def with_progress(previous: ClusterRecord, cluster: Cluster, directory: Path) -> Cluster:
     """The cluster, whose pending restore names the nodes that have done it, and begins with one.
 
     `directory` gets private keys. Raises InvalidInventory if it must begin with another node: that
     one would switch while they ignore the restore, and two clusters would serve.
     """
-    wanted, owner = restore.pending(previous, cluster), cluster_record(previous, cluster.name).owner
+    wanted, owner = restore.pending(previous, cluster), previous.owner
     if not (wanted and owner):
         return cluster
     answers = for_each(lambda instance: _facts(instance, directory), cluster.present)

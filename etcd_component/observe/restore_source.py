@@ -23,8 +23,7 @@ from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import described_age, utc
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
@@ -58,7 +57,7 @@ class _Answer:
 
 
 def locate(
-    previous: LastUpdate, cluster: Cluster, directory: Path
+    previous: ClusterRecord, cluster: Cluster, directory: Path
 ) -> tuple[Cluster, FoundBackup] | None:
     """The cluster with the backup and the instance that its restore begins with.
 
@@ -109,7 +108,7 @@ def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) ->
 
 
 def _copies(
-    previous: LastUpdate, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
+    previous: ClusterRecord, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
 ) -> list[FoundBackup]:
     """All whole copies of what `from` means. Raises InvalidValue without any."""
     found = [FoundBackup(answer.instance, entry) for answer in answers for entry in answer.entries]
@@ -161,15 +160,15 @@ def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
 
 
 def _latest(
-    previous: LastUpdate, cluster: Cluster, found: Sequence[FoundBackup], gaps: Sequence[str]
+    previous: ClusterRecord, cluster: Cluster, found: Sequence[FoundBackup], gaps: Sequence[str]
 ) -> str:
-    owner = cluster_record(previous, cluster.name).owner
+    owner = previous.owner
     candidates = [
         latest_backup.Candidate(name, each.instance, each.entry.is_empty)
         for each in found
         if (name := BackupName.parse(each.entry.name))
     ]
-    is_formed = previous.is_formed(cluster.name)
+    is_formed = previous.is_formed
     stack = stack_id(cluster, owner)
     return str(latest_backup.choose(candidates, gaps, stack, is_formed=is_formed))
 

@@ -7,15 +7,15 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.shared.adoption.adoption import is_in_the_way
 from etcd_component.shared.adoption.found import Found, Request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.inspection import inspect
 
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
 
 
-def warning(previous: LastUpdate, cluster: Cluster) -> str:
+def warning(previous: ClusterRecord, cluster: Cluster) -> str:
     """Empty unless the cluster is new, is not to be adopted, and meets a running etcd."""
-    if cluster.settings.adopt or not previous.available or previous.of_cluster(cluster.name):
+    if cluster.settings.adopt or not previous.available or previous.instances:
         return ""
     present = cluster.present
     asked = [each for each, may in zip(present, for_each(_may_run, present), strict=True) if may]

@@ -20,11 +20,10 @@ from etcd_component.shared.operations.operations import Operation, quorum_troubl
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Activity
 from etcd_component.shared.values.parsing import as_number, value_in
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+def to_ask(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """The members, if the update may bring them a higher quota; else none.
 
     The state does not say which quota an interrupted rollout has left them with.
@@ -32,23 +31,23 @@ def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     needs_all = (adoption.pending, restore.pending, moves.unfinished)
     if any(is_under_way(previous, cluster) for is_under_way in needs_all):
         return []
-    if previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY in previous.under_way:
         return []  # The steps that the destroy has deleted are created again on every machine.
-    members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
-    applied = (applied_to(previous, each) for each in members)
+    members = [each for each in cluster.present if each.name in previous.members]
+    applied = (previous.of(each.name) for each in members)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
     is_raised = any(has_lower_quota(previous, cluster, each) for each in members)
     return members if is_raised or is_interrupted else []
 
 
-def has_lower_quota(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+def has_lower_quota(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> bool:
     """Whether its installed configuration has a lower quota than the declared one."""
-    quota = value_in(applied_to(previous, instance).etcd_config, "quota-backend-bytes")
+    quota = value_in(previous.of(instance.name).etcd_config, "quota-backend-bytes")
     return 0 < as_number(quota) < cluster.settings.quota_bytes
 
 
 def left_out(
-    previous: LastUpdate, cluster: Cluster, silent: Collection[str], members: Sequence[Activity]
+    previous: ClusterRecord, cluster: Cluster, silent: Collection[str], members: Sequence[Activity]
 ) -> Cluster:
     """The cluster with its absent instances marked.
 

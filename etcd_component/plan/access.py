@@ -4,38 +4,29 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
-from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
+from etcd_component.model import ROOT, Client, Cluster, Permission
 from etcd_component.plan import root_password
 from etcd_component.render import desired_state
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def recorded(previous: LastUpdate, cluster: Cluster) -> Mapping[str, Any]:
-    """The `cluster_document` of the last update; empty if there is none."""
-    outputs = previous.outputs.get((resource_types.CLUSTER, cluster.name), {})
-    document = outputs.get("desired")
-    return document if isinstance(document, Mapping) else {}
-
-
-def is_changed(previous: LastUpdate, cluster: Cluster) -> bool:
+def is_changed(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether it changes any of them. Configured passwords are not compared."""
-    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    before, after = previous.declared, desired_state.cluster_document(cluster)
     differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
     return differs or switches_pruning(previous, cluster) or bool(new_passwords(previous, cluster))
 
 
-def switches_pruning(previous: LastUpdate, cluster: Cluster) -> bool:
+def switches_pruning(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether `etcd_unmanaged_access` changes."""
-    prunes = cluster_record(previous, cluster.name).prunes_access
+    prunes = previous.access.prunes
     return prunes != (cluster.settings.unmanaged_access == "remove")
 
 
-def switching_clients(previous: LastUpdate, cluster: Cluster) -> list[Client]:
+def switching_clients(previous: ClusterRecord, cluster: Cluster) -> list[Client]:
     """The clients that change from a password to a login by certificate, or back."""
-    users = {*recorded(previous, cluster).get("users", ())}
+    users = {*previous.declared.get("users", ())}
     return [
         client
         for client in cluster.settings.clients
@@ -43,44 +34,46 @@ def switching_clients(previous: LastUpdate, cluster: Cluster) -> list[Client]:
     ]
 
 
-def ended_cert_logins(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def ended_cert_logins(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The clients that have logged in by certificate, and are removed or get a password."""
-    gone = {*recorded(previous, cluster).get("users", ())}
+    gone = {*previous.declared.get("users", ())}
     gone -= {user.name for user in cluster.all_users}
     return [declared_name(name) for name in sorted(gone) if name.endswith(CERT_SUFFIX)]
 
 
-def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def new_passwords(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The existing users that get the password of another generation, root first."""
-    users = recorded(previous, cluster).get("users", ())
+    users = previous.declared.get("users", ())
     root = cluster.settings.root_password_generation
     may_change = root > 1 and not root_password.is_repeated(previous, cluster)
-    stashes = {"root": resource_names.root_password(cluster.name, root)} if may_change else {}
-    stashes |= {
-        user.name: resource_names.user_password(cluster.name, user.name, user.password_generation)
-        for user in cluster.all_users
-        if user.has_password and user.password is None and user.name in users
-    }
-    new = [user for user, stash in stashes.items() if not previous.is_stashed(stash)]
     # An interrupted update has recorded root's new password, and not set it.
-    is_unset = Operation.PASSWORD_ROTATION in cluster_record(previous, cluster.name).under_way
-    return ["root", *new] if is_unset and "root" in stashes.keys() - new else new
+    is_unset = Operation.PASSWORD_ROTATION in previous.under_way
+    changes_root = may_change and (is_unset or root not in previous.access.root_passwords)
+    new = [
+        user.name
+        for user in cluster.all_users
+        if user.has_password
+        and user.password is None
+        and user.name in users
+        and (user.name, user.password_generation) not in previous.access.generated
+    ]
+    return ["root", *new] if changes_root else new
 
 
-def changed_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def changed_passwords(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """`new_passwords`, and the users with another configured one, if the state reveals that."""
     configured = (
         user.name
         for user in cluster.all_users
         if user.password
-        and given.password(previous, cluster.name, user.name) not in {None, user.password}
+        and previous.access.given_passwords.get(user.name) not in {None, user.password}
     )
     return [*new_passwords(previous, cluster), *configured]
 
 
-def restricted_users(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def restricted_users(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The users that stay, and had a permission that none of their new ones includes."""
-    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    before, after = previous.declared, desired_state.cluster_document(cluster)
     return [
         user
         for user, roles in before.get("users", {}).items()
@@ -89,9 +82,9 @@ def restricted_users(previous: LastUpdate, cluster: Cluster) -> list[str]:
     ]
 
 
-def restricts_roles(previous: LastUpdate, cluster: Cluster) -> bool:
+def restricts_roles(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a role loses a permission or is removed. Unmanaged users may have it too."""
-    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    before, after = previous.declared, desired_state.cluster_document(cluster)
     return any(
         _loses(_permissions(before, [role]), _permissions(after, [role]))
         for role in before.get("roles", ())
@@ -121,9 +114,9 @@ def _includes(outer: Permission, inner: Permission) -> bool:
     return outer.access == inner.access and first <= inner_first and ends_later
 
 
-def removed(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def removed(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The users and roles that are no longer declared, such as "user app"."""
-    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    before, after = previous.declared, desired_state.cluster_document(cluster)
     return [
         f"{kind} {name}"
         for kind in ("user", "role")

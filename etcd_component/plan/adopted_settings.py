@@ -8,21 +8,19 @@ from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.pki import certificates
-from etcd_component.state import adopted_settings as recorded
-from etcd_component.state import adoption
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The edits that would turn authentication off, or need a certificate that cannot be issued."""
     # When an adoption begins, its inspection compares the inventory with the members.
-    if not cluster.settings.adopt or adoption.has_begun(previous, cluster.name):
+    if not cluster.settings.adopt or previous.adoption.has_begun:
         yield from _auth(previous, cluster)
         yield from _certificates(previous, cluster)
 
 
-def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    if not (cluster.settings.requires_login or recorded.is_auth_off(previous, cluster.name)):
+def _auth(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
+    if not (cluster.settings.requires_login or previous.adoption.is_auth_off):
         yield Finding(
             Text(
                 "{etcd_auth} is false, but authentication can only stay off after an adoption,"
@@ -35,11 +33,11 @@ def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _certificates(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def _certificates(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     if not cluster.settings.keeps_certificates:
         return
-    record = adoption.recorded(previous, cluster.name)
-    if record is None or recorded.has_issued_certificates(previous, cluster.name):
+    record = previous.adoption.found
+    if record is None or previous.has_issued_certificates:
         yield Finding(
             Text(
                 "{etcd_ca_key} is required while the CA of {etcd_ca_cert} signs, because the"
@@ -56,7 +54,7 @@ def _certificates(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def warnings(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[str]:
     """What every preview and update repeats; `now` must have a time zone."""
     settings = cluster.settings
     if not settings.requires_login:
@@ -68,7 +66,7 @@ def warnings(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[
                 name=cluster.name,
             )
         )
-    kept = recorded.kept_certificates(previous, cluster.name) if settings.keeps_certificates else {}
+    kept = previous.pki.kept_certificates if settings.keeps_certificates else {}
     ends = {name: first.end for name, pem in kept.items() if (first := certificates.first(pem))}
     limit = now + timedelta(days=settings.cert_renew_days)
     if due := {name: end for name, end in ends.items() if end <= limit.timestamp()}:

@@ -15,36 +15,34 @@ from etcd_component.shared.adoption.found import OURS, PIGSTY, Found, oldest_ver
 from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
-from etcd_component.state import adoption as records
-from etcd_component.state.adopted_settings import is_auth_off
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def of(previous: LastUpdate, cluster: Cluster) -> Adoption | None:
+def of(previous: ClusterRecord, cluster: Cluster) -> Adoption | None:
     """The adoption of a cluster, past or to come; None for a cluster that this stack creates."""
     settings = cluster.settings
-    known = settings.adoption or records.recorded(previous, cluster.name)
+    known = settings.adoption or previous.adoption.found
     if known or not settings.adopt:
         return known
     return Adoption(settings.adopt, members=tuple(each.name for each in cluster.present))
 
 
-def pending(previous: LastUpdate, cluster: Cluster) -> Adoption | None:
+def pending(previous: ClusterRecord, cluster: Cluster) -> Adoption | None:
     """The adoption that this update begins or continues."""
-    return None if records.is_finished(previous, cluster.name) else of(previous, cluster)
+    return None if previous.adoption.is_finished else of(previous, cluster)
 
 
-def is_undecided(previous: LastUpdate, cluster: Cluster) -> bool:
+def is_undecided(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the cluster is to be adopted, and no node is claimed yet."""
-    return bool(cluster.settings.adopt) and not records.has_begun(previous, cluster.name)
+    return bool(cluster.settings.adopt) and not previous.adoption.has_begun
 
 
-def from_record(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """The cluster with what its inventory leaves to an adoption that has begun."""
-    adoption = records.recorded(previous, cluster.name)
-    if adoption is None or not records.has_begun(previous, cluster.name):
+    adoption = previous.adoption.found
+    if adoption is None or not previous.adoption.has_begun:
         return cluster
-    return _completed(cluster, adoption, has_auth=not is_auth_off(previous, cluster.name))
+    return _completed(cluster, adoption, has_auth=not previous.adoption.is_auth_off)
 
 
 def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:

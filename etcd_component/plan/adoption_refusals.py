@@ -11,15 +11,13 @@ from etcd_component.plan import adoption as adoptions
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import adoption as records
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The problems that the state shows, without a look at the nodes."""
-    recorded = records.recorded(previous, cluster.name)
-    if recorded and records.is_finished(previous, cluster.name):
+    recorded = previous.adoption.found
+    if recorded and previous.adoption.is_finished:
         yield from _finished(previous, cluster, recorded)
         return
     if cluster.settings.adopt and not recorded:
@@ -28,9 +26,9 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         yield from _lost(cluster)
 
 
-def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def _own_cluster(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The stack has created the cluster, or has begun to."""
-    if previous.members(cluster.name) or previous.is_partly_destroyed(cluster.name):
+    if previous.members or Operation.DESTROY in previous.under_way:
         yield Finding(
             Text(
                 "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
@@ -40,7 +38,7 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
                 edit=Edit("etcd_adopt", Change.DELETE),
             ),
         )
-    elif claimed := [each.name for each in cluster.present if applied_to(previous, each).claim]:
+    elif claimed := [each.name for each in cluster.present if previous.of(each.name).claim]:
         yield Finding(
             Text(
                 "{etcd_adopt} is set, but an earlier update has installed {claimed} for a new"
@@ -68,7 +66,7 @@ def _lost(cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _finished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Iterator[Finding]:
+def _finished(previous: ClusterRecord, cluster: Cluster, recorded: Adoption) -> Iterator[Finding]:
     settings = cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
         yield Finding(
@@ -82,7 +80,7 @@ def _finished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Ite
                 edit=Edit("etcd_adopt", Change.DELETE),
             ),
         )
-    new = [each.name for each in cluster.present if not applied_to(previous, each).binary]
+    new = [each.name for each in cluster.present if not previous.of(each.name).binary]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
         yield Finding(
             f"the checksum of etcd {settings.version} is unknown, so it cannot be installed for"

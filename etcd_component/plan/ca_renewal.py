@@ -4,28 +4,27 @@ import time
 
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.shared.pki import certificates
-from etcd_component.state import deployed
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def has_expired(previous: LastUpdate, cluster: Cluster) -> bool:
+def has_expired(previous: ClusterRecord) -> bool:
     """Whether the CA in use has expired, so that members accept no new connection.
 
     One that is not valid yet has the same effect and the same cure, so it counts too.
     """
-    signers, now = deployed.signers(previous, cluster.name), time.time()
+    signers, now = previous.pki.signers, time.time()
     return bool(signers) and all(certificates.is_out_of_date(pem, now) for pem in signers)
 
 
-def fault(previous: LastUpdate, cluster: Cluster) -> str:
+def fault(previous: ClusterRecord) -> str:
     """Which of the two it is, as a clause."""
-    signers = deployed.signers(previous, cluster.name)
+    signers = previous.pki.signers
     if any(certificates.is_postdated(pem, time.time()) for pem in signers):
         return "its CA is not valid yet by this machine's clock"
     return "its CA has expired"
 
 
-def signer_is_postdated(previous: LastUpdate, cluster: Cluster) -> bool:
+def signer_is_postdated(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the CA that is to sign exists, but is not valid yet."""
     return certificates.is_postdated(_pem(previous, cluster, cluster.settings.signer), time.time())
 
@@ -37,14 +36,14 @@ def stays_expired(cluster: Cluster) -> bool:
     return is_external and certificates.has_expired(settings.ca_cert or "", time.time())
 
 
-def replaces_expired(previous: LastUpdate, cluster: Cluster) -> bool:
+def replaces_expired(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the update renews or replaces a CA that has expired."""
-    return has_expired(previous, cluster) and not stays_expired(cluster)
+    return has_expired(previous) and not stays_expired(cluster)
 
 
-def cuts_off_nothing(previous: LastUpdate, cluster: Cluster) -> bool:
+def cuts_off_nothing(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether each CA in use is out of date, or still signs after the update."""
-    signers = deployed.signers(previous, cluster.name)
+    signers = previous.pki.signers
     settings = cluster.settings
     after = [_pem(previous, cluster, each) for each in (settings.signer, settings.issuer)]
     return bool(signers) and all(
@@ -62,7 +61,7 @@ def is_renewal(former: str, new: str) -> bool:
     return len({before.key_id, after.key_id} - {b""}) <= 1
 
 
-def _pem(previous: LastUpdate, cluster: Cluster, authority: Authority) -> str:
+def _pem(previous: ClusterRecord, cluster: Cluster, authority: Authority) -> str:
     if authority == EXTERNAL:
         return cluster.settings.ca_cert or ""
-    return deployed.generated_ca(previous, cluster.name, authority)
+    return previous.pki.ca(authority).pem

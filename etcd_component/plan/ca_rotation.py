@@ -7,52 +7,45 @@ Each step is one edit and one update.
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.model import EXTERNAL, Cluster, resource_names
+from etcd_component.model import EXTERNAL, Cluster
 from etcd_component.plan import ca_renewal
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def certified(cluster: Cluster) -> str:
-    """The name of the Stash that exists once all members run with certificates."""
-    return resource_names.record(cluster.name, "certified")
-
-
-def signs(cluster: Cluster) -> str:
-    """The name of the Stash that exists once the signing CA has issued every certificate in use.
+def signer_label(cluster: Cluster) -> str:
+    """The label of the CA that is to have issued every certificate in use.
 
     Empty while members keep their certificates, because another CA issues those of clients.
     """
-    if cluster.settings.keeps_certificates:
-        return ""
-    return f"{cluster.name}-ca-{cluster.settings.label_of(cluster.settings.signer)}-signs"
-
-
-def trusted(cluster: Cluster) -> str:
-    """The name of the Stash that exists once every member trusts exactly these CAs.
-
-    Empty if there is only one.
-    """
     settings = cluster.settings
-    labels = [settings.label_of(authority) for authority in settings.authorities]
-    return f"{cluster.name}-ca-{'-'.join(labels)}-trusted" if len(labels) > 1 else ""
+    return "" if settings.keeps_certificates else settings.label_of(settings.signer)
 
 
-def takes_a_step(previous: LastUpdate, cluster: Cluster) -> bool:
+def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
+    """The labels of the CAs that every member is to trust; empty if there is only one."""
+    labels = tuple(map(cluster.settings.label_of, cluster.settings.authorities))
+    return labels if len(labels) > 1 else ()
+
+
+def takes_a_step(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a running cluster is to trust other CAs, or to get another signer."""
-    steps = filter(None, (signs(cluster), trusted(cluster)))
-    return previous.is_stashed(certified(cluster)) and not all(map(previous.is_stashed, steps))
+    pki, signer, trusted = previous.pki, signer_label(cluster), trusted_labels(cluster)
+    changes_signer = bool(signer) and signer not in pki.signing
+    changes_trust = bool(trusted) and trusted not in pki.trusted
+    return pki.is_certified and (changes_signer or changes_trust)
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the step would cut off members or clients."""
-    steps = certified(cluster), signs(cluster), trusted(cluster)
-    complete = {name for name in steps if previous.stashed(name)}
-    if ca_renewal.signer_is_postdated(previous, cluster):
-        # Members trust it only once they have restarted with its renewal.
-        complete.discard(trusted(cluster))
+    pki = previous.pki
     # A new cluster has no clients or members to cut off.
-    if complete == {certified(cluster)} and not ca_renewal.cuts_off_nothing(previous, cluster):
+    if not pki.is_certified or signer_label(cluster) in pki.signing:
+        return
+    # Members trust a postdated signer only once they have restarted with its renewal.
+    is_postdated = ca_renewal.signer_is_postdated(previous, cluster)
+    is_trusted = trusted_labels(cluster) in pki.trusted and not is_postdated
+    if not (is_trusted or ca_renewal.cuts_off_nothing(previous, cluster)):
         yield _too_early(cluster)
 
 

@@ -9,39 +9,37 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text
-from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
+from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import is_for_logins
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
-from etcd_component.state import deployed
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 _PAGE: Final = "docs/certificate-logins.md"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 
-def turns_on(previous: LastUpdate, cluster: Cluster) -> bool:
+def turns_on(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the update allows them, and no member has that setting yet."""
-    return cluster.settings.allows_cert_logins and not _is_applied(previous, cluster)
+    return cluster.settings.allows_cert_logins and not _is_applied(previous)
 
 
-def turns_off(previous: LastUpdate, cluster: Cluster) -> bool:
+def turns_off(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the update ends them, and a member still has that setting."""
-    return not cluster.settings.allows_cert_logins and _is_applied(previous, cluster)
+    return not cluster.settings.allows_cert_logins and _is_applied(previous)
 
 
-def unfit_authorities(previous: LastUpdate, cluster: Cluster) -> list[Authority]:
+def unfit_authorities(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
     """The declared CAs that are not for logins, if a member allows such logins now."""
-    return _ordinary(previous, cluster) if _is_applied(previous, cluster) else []
+    return _ordinary(previous, cluster) if _is_applied(previous) else []
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if a member could take a certificate for a login that is not meant as one."""
     settings, ordinary = cluster.settings, _ordinary(previous, cluster)
-    runs = bool(previous.members(cluster.name) or settings.adopt)
+    runs = bool(previous.members or settings.adopt)
     if turns_on(previous, cluster) and runs:
         if ordinary or not all(map(are_for_logins, _installed(previous, cluster))):
             yield _not_yet(previous, cluster)
@@ -49,7 +47,7 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         yield _unfit(cluster, ordinary[0])
 
 
-def shared_ca(clusters: Iterable[Cluster], _: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def shared_ca(clusters: Iterable[Cluster], _: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if another of the clusters issues logins with a CA that this one trusts."""
     settings = cluster.settings
     if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
@@ -66,7 +64,7 @@ def shared_ca(clusters: Iterable[Cluster], _: LastUpdate, cluster: Cluster) -> I
             )
 
 
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """The next step while the setting is `prepare`, which by itself changes nothing."""
     if cluster.settings.cert_logins == PREPARE:
         yield Text(
@@ -78,7 +76,7 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def _next_step(previous: LastUpdate, cluster: Cluster) -> str:
+def _next_step(previous: ClusterRecord, cluster: Cluster) -> str:
     settings, ordinary = cluster.settings, _ordinary(previous, cluster)
     new = [each for each in settings.authorities if each not in ordinary]
     if not ordinary:
@@ -92,32 +90,30 @@ def _next_step(previous: LastUpdate, cluster: Cluster) -> str:
     )
 
 
-def _ordinary(previous: LastUpdate, cluster: Cluster) -> list[Authority]:
+def _ordinary(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
     """Those of the declared CAs that are not for logins."""
     declared = cluster.settings.authorities
     return [each for each in declared if not is_for_logins(previous, cluster, each)]
 
 
-def _is_applied(previous: LastUpdate, cluster: Cluster) -> bool:
-    record = cluster_record(previous, cluster.name)
-    return any(record.of(each.name).allows_cert_logins for each in previous.installed(cluster.name))
+def _is_applied(previous: ClusterRecord) -> bool:
+    return any(each.allows_cert_logins for each in previous.installed)
 
 
-def _installed(previous: LastUpdate, cluster: Cluster) -> set[str]:
+def _installed(previous: ClusterRecord, cluster: Cluster) -> set[str]:
     """PEM of the CAs that a member may have on its disk before the update."""
-    record = cluster_record(previous, cluster.name)
-    on_nodes = {record.of(each.name).pki.get("ca.crt", "") for each in cluster.present}
-    bundle = previous.text_output(resource_types.PKI, cluster.name, "bundle")
-    return {*on_nodes, bundle, *deployed.signers(previous, cluster.name)} - {""}
+    on_nodes = {previous.of(each.name).pki.get("ca.crt", "") for each in cluster.present}
+    bundle = previous.pki.bundle
+    return {*on_nodes, bundle, *previous.pki.signers} - {""}
 
 
-def _not_yet(previous: LastUpdate, cluster: Cluster) -> Finding:
+def _not_yet(previous: ClusterRecord, cluster: Cluster) -> Finding:
     problem = Text(
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
         " {risk}, and any Patroni would be cut off",
         risk=_RISK,
     )
-    signers = deployed.signers(previous, cluster.name)
+    signers = previous.pki.signers
     if all(map(are_for_logins, signers)) and not _ordinary(previous, cluster):
         step = "run `pulumi up` to remove that CA"
     else:

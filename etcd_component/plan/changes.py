@@ -7,9 +7,7 @@ from typing import NamedTuple
 from etcd_component import render
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 class MemberFiles(NamedTuple):
@@ -43,10 +41,10 @@ class PlannedChanges:
     """The members that, if their data is lost or corrupt, get that of the others as early."""
 
 
-def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
+def planned_changes(previous: ClusterRecord, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
     members = {each.name: (each, member_files(cluster, each)) for each in cluster.present}
-    joined = [each for each in cluster.present if each.name in previous.members(cluster.name)]
+    joined = [each for each in cluster.present if each.name in previous.members]
     return PlannedChanges(
         cluster.settings.version,
         restarts=[name for name, each in members.items() if restarts(previous, cluster, *each)],
@@ -58,7 +56,7 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),
         voters=[voter.name for voter in cluster.voters],
         starts=[name for name, each in members.items() if _is_started(previous, cluster, *each)],
-        rejoins=[each.name for each in joined if machines.rejoins(previous, each, "member")],
+        rejoins=[each.name for each in joined if previous.rejoins(each)],
     )
 
 
@@ -68,22 +66,22 @@ def member_files(cluster: Cluster, instance: Instance) -> MemberFiles:
 
 
 def _is_started(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, files: MemberFiles
+    previous: ClusterRecord, cluster: Cluster, instance: Instance, files: MemberFiles
 ) -> bool:
     """The steps that install a member's version, configuration and unit start it if it is down."""
-    applied = applied_to(previous, instance)
+    applied = previous.of(instance.name)
     return (
-        machines.repairs(previous, instance)
+        previous.repairs(instance)
         or (applied.binary is not None and applied.binary.version != cluster.settings.version)
         or (applied.etcd_config, (applied.config or {}).get(cluster.unit)) != files
     )
 
 
 def restarts(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, files: MemberFiles
+    previous: ClusterRecord, cluster: Cluster, instance: Instance, files: MemberFiles
 ) -> bool:
     """Whether a member gets another version or other files than at its last rollout."""
-    rollout = applied_to(previous, instance).rollout
+    rollout = previous.of(instance.name).rollout
     if instance.is_absent or rollout is None:
         return False
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)

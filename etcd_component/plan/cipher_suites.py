@@ -9,9 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.render import yaml_text
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state import adoption
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 _ONLY_RSA = Finding(
     "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so clients"
@@ -20,10 +18,10 @@ _ONLY_RSA = Finding(
 )
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The problem, if the update may cut somebody off. Other clusters only get a warning."""
     settings = cluster.settings
-    may_have_clients = settings.adopt or previous.members(cluster.name)
+    may_have_clients = settings.adopt or previous.members
     lacks_tls_1_3 = settings.options.get("tls-max-version") == "TLS1.2"
     is_new_fault = _refuses_clients(cluster) and not _did_before(previous, cluster)
     if is_new_fault and (may_have_clients or lacks_tls_1_3):
@@ -35,11 +33,11 @@ def _refuses_clients(cluster: Cluster) -> bool:
     return _is_only_rsa(settings.options.get("cipher-suites")) and not settings.keeps_certificates
 
 
-def _did_before(previous: LastUpdate, cluster: Cluster) -> bool:
+def _did_before(previous: ClusterRecord, cluster: Cluster) -> bool:
     # Adopted members may still have their RSA certificates.
-    if cluster.settings.adopt or adoption.recorded(previous, cluster.name):
+    if cluster.settings.adopt or previous.adoption.found:
         return False
-    config = cluster_record(previous, cluster.name).etcd_config(cluster.voters)
+    config = previous.etcd_config(cluster.voters)
     return bool(config) and _is_only_rsa(yaml_text.load(config).get("cipher-suites"))
 
 

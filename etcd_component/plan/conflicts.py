@@ -11,13 +11,12 @@ from etcd_component.plan import requests
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem for each operation that must wait for another one."""
-    situation = cluster_record(previous, cluster.name).situation
+    situation = previous.situation
     for request in requests.reverted(previous, cluster):
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)

@@ -8,21 +8,19 @@ from etcd_component.model import Cluster
 from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state import deployed
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the cluster has an expired CA and such an edit."""
-    if not ca_renewal.has_expired(previous, cluster):
+    if not ca_renewal.has_expired(previous):
         return
-    running = deployed.release(previous, cluster.name)
+    running = previous.release
     if running and running.version != cluster.settings.version:
         yield Finding(
             Text(
                 "{fault}, so no backup can be taken before {etcd_version} changes",
-                fault=ca_renewal.fault(previous, cluster),
+                fault=ca_renewal.fault(previous),
             ),
             f'keep "{running.version}" until an update has replaced the CA',
         )
@@ -33,12 +31,12 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
+def _needs_etcd(previous: ClusterRecord, cluster: Cluster) -> bool:
     step = planned_changes(previous, cluster)
     changes = (step.restarts, step.joins, step.leaves, step.restores)
     raised = (
         instance.repair > applied.repair or instance.rejoin > applied.rejoin
         for instance in cluster.present
-        if (applied := applied_to(previous, instance).joined_with)
+        if (applied := previous.of(instance.name).joined_with)
     )
     return any(changes) or any(raised) or access.is_changed(previous, cluster)

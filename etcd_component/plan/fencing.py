@@ -8,53 +8,52 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state import left_behind as records
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.left_behind import LeftBehind
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
 
 
-def left_behind(previous: LastUpdate, cluster: Cluster) -> list[LeftBehind]:
+def left_behind(previous: ClusterRecord, cluster: Cluster) -> list[LeftBehind]:
     """The machines that may have data from before a restore when this update is done."""
-    record, wanted = cluster_record(previous, cluster.name), restore.pending(previous, cluster)
-    last = max(record.restored, record.restoring, wanted.number if wanted else 0)
+    wanted = restore.pending(previous, cluster)
+    last = max(previous.restored, previous.restoring, wanted.number if wanted else 0)
     is_lost = {instance.name: instance.lost for instance in cluster.instances}
     found = [
-        records.member(previous, member.name)
-        for member in previous.of_cluster(cluster.name)
-        if member.joined
+        LeftBehind(
+            member.name, member.address, member.declared_peer_url, member.declared_client_url
+        )
+        for member in previous.instances.values()
+        if member.is_member
         and is_lost.get(member.name, member.lost)
-        and record.of(member.name).joined_with.restored < last
+        and member.joined_with.restored < last
     ]
-    if record.restored and not (found or records.is_kept(previous, cluster.name)):
-        found.append(records.UNRECORDED)
+    if previous.restored and not (found or previous.tracks_left_behind):
+        found.append(UNRECORDED)
     # The first record wins: the URLs of a lost instance follow later edits, but not its machine.
-    known = {each.address: each for each in (*found, *records.recorded(previous, cluster.name))}
+    known = {each.address: each for each in (*found, *previous.left_behind)}
     return sorted(each for each in known.values() if not _is_taken_back(previous, cluster, each))
 
 
-def _is_taken_back(previous: LastUpdate, cluster: Cluster, machine: LeftBehind) -> bool:
+def _is_taken_back(previous: ClusterRecord, cluster: Cluster, machine: LeftBehind) -> bool:
     """Whether it has a member again. One that has moved to its address is another machine."""
     return any(
         instance.node.address == machine.address
-        and (instance.name == machine.name or not machines.has_moved(previous, instance))
+        and (instance.name == machine.name or not previous.has_moved(instance))
         for instance in cluster.present
     )
 
 
-def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:
+def returning(previous: ClusterRecord, cluster: Cluster, restored: int) -> list[Instance]:
     """The members that were lost during restore `restored`, and are no longer marked so."""
     return [
         instance
         for instance in cluster.present
-        if instance.name in previous.members(cluster.name)
-        and applied_to(previous, instance).joined_with.restored < restored
-        and applied_to(previous, instance).is_removed_as_lost
+        if instance.name in previous.members
+        and previous.of(instance.name).joined_with.restored < restored
+        and previous.of(instance.name).is_removed_as_lost
     ]
 
 
-def problems(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster, restored: int) -> Iterator[Finding]:
     """A problem if members that were lost in restore `restored` would return with their data."""
     missed = returning(previous, cluster, restored)
     if missed and (fix := _way_back(previous, cluster, restored, missed)):
@@ -65,13 +64,14 @@ def problems(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[
         )
 
 
-def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: list[Instance]) -> str:
+def _way_back(
+    previous: ClusterRecord, cluster: Cluster, restored: int, missed: list[Instance]
+) -> str:
     """What the inventory lacks for their return; empty if nothing."""
-    record = cluster_record(previous, cluster.name)
     current = [
         member.name
-        for member in previous.of_cluster(cluster.name)
-        if member.joined and record.of(member.name).joined_with.restored >= restored
+        for member in previous.instances.values()
+        if member.is_member and member.joined_with.restored >= restored
     ]
     lost = {instance.name for instance in cluster.instances if instance.lost}
     remaining = [name for name in current if name not in lost]
@@ -87,7 +87,7 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     edits = [
         _rejoining(instance, used + 1)
         for instance in missed
-        if instance.rejoin <= (used := applied_to(previous, instance).joined_with.rejoin)
+        if instance.rejoin <= (used := previous.of(instance.name).joined_with.rejoin)
     ]
     fixes = [Text("set {edits}", edits=join_words(edits))] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):

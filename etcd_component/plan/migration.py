@@ -11,24 +11,28 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import access
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.release_0_1 import is_pending
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
-def pending(previous: LastUpdate) -> list[str]:
+def pending(previous: StackRecord) -> list[str]:
     """The clusters that were converted, and whose first update has not finished."""
-    recorded = {instance.cluster for instance in previous.instances.values()}
-    return [name for name in sorted(recorded) if is_pending(previous, name)]
+    return [name for name, each in previous.clusters.items() if each.is_migrating]
 
 
 def refusals(
-    previous: LastUpdate, clusters: Sequence[Cluster], monitor: Monitor | None, *, whole_stack: bool
+    previous: StackRecord,
+    clusters: Sequence[Cluster],
+    monitor: Monitor | None,
+    *,
+    whole_stack: bool,
 ) -> Iterator[ConfigurationError]:
     """An error if something is removed. Unless `whole_stack`, the monitor may be elsewhere."""
     declared = {cluster.name: cluster for cluster in clusters}
     names = pending(previous)
-    removed = [each for name in names for each in _removed(previous, name, declared.get(name))]
+    removed = [
+        each for name in names for each in _removed(previous.cluster(name), declared.get(name))
+    ]
     if names and whole_stack:
         removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
     rulings = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
@@ -41,22 +45,20 @@ def refusals(
         )
 
 
-def _removed(
-    previous: LastUpdate, name: str, cluster: Cluster | None
-) -> Iterator[tuple[str, Operation]]:
+def _removed(previous: ClusterRecord, cluster: Cluster | None) -> Iterator[tuple[str, Operation]]:
     if cluster is None:
-        yield f"cluster {name}", Operation.DESTROY
+        yield f"cluster {previous.name}", Operation.DESTROY
         return
     declared = {instance.name for instance in cluster.instances}
-    for instance in previous.installed(name):
+    for instance in previous.installed:
         if instance.name not in declared:
             yield instance.name, Operation.SHRINK
     for each in sorted(access.removed(previous, cluster)):
         yield each, Operation.REMOVE_ACCESS
 
 
-def _removed_monitors(previous: LastUpdate, monitor: Monitor | None) -> Iterator[str]:
+def _removed_monitors(previous: StackRecord, monitor: Monitor | None) -> Iterator[str]:
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
-    for owner, recorded in machines.monitors(previous).items():
-        if owner != current and not recorded.is_lost:
+    for owner, recorded in previous.monitor.claimed.items():
+        if owner != current and not recorded.lost:
             yield f"the monitor on {resource_names.address_of_monitor(owner)}"

@@ -11,40 +11,39 @@ from etcd_component.plan import restore
 from etcd_component.plan.replaced_machines import new_member
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.members.moving import learner_objection
-from etcd_component.state import deployed, machines
-from etcd_component.state.applied import Applied, Counters
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.machine import Counters
 
 
-def moved(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+def moved(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """The members that move in this update, or did in an earlier one."""
-    return [each for each in cluster.present if machines.has_moved(previous, each)]
+    return [each for each in cluster.present if previous.has_moved(each)]
 
 
-def unfinished(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+def unfinished(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """Those of them whose new peer URL the cluster may not know yet."""
     return [
         each
         for each in moved(previous, cluster)
-        if applied_to(previous, each).move.announced != number(previous, each)
+        if previous.of(each.name).move.announced != number(previous, each)
     ]
 
 
-def number(previous: LastUpdate, instance: Instance) -> int:
+def number(previous: ClusterRecord, instance: Instance) -> int:
     """How often the member has got another address, this update included."""
-    return applied_to(previous, instance).move.count + machines.moves(previous, instance)
+    return previous.of(instance.name).move.count + previous.moves(instance)
 
 
-def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -> str:
+def expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
     """The former address, as long as the node must find the member's data; else empty.
 
     That is until a counter is raised, so that the next update has nothing to change.
     """
-    if machines.moves(previous, instance):
+    if previous.moves(instance):
         return previous.instances[instance.name].address
     applied, counters = (
-        applied_to(previous, instance),
+        previous.of(instance.name),
         Counters(instance.rejoin, instance.repair, restored),
     )
     return (
@@ -52,9 +51,9 @@ def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -
     )
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if no certificate can be issued for a new address."""
-    names = [each.name for each in cluster.present if machines.moves(previous, each)]
+    names = [each.name for each in cluster.present if previous.moves(each)]
     if names and cluster.settings.keeps_certificates:
         yield Finding(
             f"{join_words(names)} cannot get a new address with the certificate from before the"
@@ -65,18 +64,18 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def learner_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def learner_problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem for each learner that gets another peer URL, if etcd would get that wrong."""
     if restore.pending(previous, cluster):
         return  # The members of a restored cluster join anew.
-    versions = [deployed.version_of(previous, each) for each in cluster.present]
+    versions = [previous.version_of(each) for each in cluster.present]
     for instance in cluster.present:
-        applied = applied_to(previous, instance)
+        applied = previous.of(instance.name)
         if applied.is_learner and _changes_listed_url(applied, instance):
             yield from filter(None, [learner_objection(instance.name, versions)])
 
 
-def _changes_listed_url(applied: Applied, instance: Instance) -> bool:
+def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
     """Whether the member list is known to have another peer URL than the declared one.
 
     After an interrupted update the installed URL may not be the listed one, and the edit may be the
@@ -89,16 +88,18 @@ def _changes_listed_url(applied: Applied, instance: Instance) -> bool:
     return applied.move.count == applied.move.announced
 
 
-def changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:
+def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a member has another peer port than the declared one."""
-    urls = previous.peer_urls(cluster.name)
+    urls = previous.peer_urls
     return any(
         urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port
         for each in cluster.present
     )
 
 
-def refusal(previous: LastUpdate, instance: Instance, reason: str, fix: str) -> ConfigurationError:
+def refusal(
+    previous: ClusterRecord, instance: Instance, reason: str, fix: str
+) -> ConfigurationError:
     """The error for a new address at which the member's data was not found."""
     name, location = instance.name, instance.node.address
     former = previous.instances[name].address

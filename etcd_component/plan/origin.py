@@ -3,10 +3,9 @@
 from collections.abc import Container, Iterator, Sequence
 
 from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 
 def origin(instance: Instance) -> list[str]:
@@ -15,18 +14,21 @@ def origin(instance: Instance) -> list[str]:
 
 
 def refusals(
-    previous: LastUpdate, clusters: Sequence[Cluster], refused: Container[str]
+    previous: StackRecord, clusters: Sequence[Cluster], refused: Container[str]
 ) -> Iterator[ConfigurationError]:
     """An error for each member whose origin in the state the inventory contradicts.
 
     `refused` are the addresses that have an error already.
     """
     for cluster in clusters:
+        record = previous.cluster(cluster.name)
         for instance in cluster.instances:
-            if instance.lost or not previous.is_permanent(instance.name):
+            if instance.lost or not record.is_permanent(instance.name):
                 continue
-            recorded = previous.stashed(resource_names.origin(instance.name))
-            error = refusal(instance, recorded, has_moved=machines.has_moved(previous, instance))
+            recorded = record.of(instance.name).origin
+            if not recorded:
+                continue
+            error = refusal(instance, recorded, has_moved=record.has_moved(instance))
             if error and error.location not in refused and recorded[0] not in refused:
                 yield error
 

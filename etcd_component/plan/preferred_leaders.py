@@ -11,8 +11,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 def names(cluster: Cluster) -> list[str]:
@@ -20,10 +19,10 @@ def names(cluster: Cluster) -> list[str]:
     return Zones.of(cluster).preferred(each.name for each in cluster.instances if not each.learner)
 
 
-def is_outdated(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+def is_outdated(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> bool:
     """Whether the update writes or removes the preference on its node."""
     desired = names(cluster) if cluster.settings.leader_zone else None
-    return given.preferred_leaders(previous, instance.name) != desired
+    return previous.of(instance.name).preferred_leaders != desired
 
 
 def warnings(cluster: Cluster) -> Iterator[str]:

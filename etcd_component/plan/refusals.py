@@ -16,27 +16,26 @@ from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.members.configuration import max_learners
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.state import deployed
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
-Rule = Callable[[LastUpdate, Cluster], Iterable[Finding]]
+Rule = Callable[[ClusterRecord, Cluster], Iterable[Finding]]
 """Finds problems in the update of one cluster."""
 
 
 def refusals(
-    previous: LastUpdate, clusters: Sequence[Cluster], *rules: Rule
+    previous: StackRecord, clusters: Sequence[Cluster], *rules: Rule
 ) -> list[ConfigurationError]:
     """An error for each problem that one of the rules finds in one of the clusters."""
     return [
         ConfigurationError(f"cluster {cluster.name}", found.problem, found.fix)
         for cluster in clusters
         for rule in rules
-        for found in rule(previous, cluster)
+        for found in rule(previous.cluster(cluster.name), cluster)
     ]
 
 
-def expected_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def expected_problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The reasons why the nodes would refuse the update."""
     # A restored cluster has a quorum again.
     if restore.pending(previous, cluster) is None:
@@ -44,18 +43,18 @@ def expected_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Findin
         yield from _lost(previous, cluster)
 
 
-def learner_conflicts(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def learner_conflicts(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if learners leave no room for a new member.
 
     Each joins as a learner first. Those that leave do so only when all others have joined.
     """
     if restore.pending(previous, cluster):
         return
-    members, record = previous.members(cluster.name), cluster_record(previous, cluster.name)
+    members = previous.members
     promoted = {instance.name for instance in cluster.voters}
-    learners = [name for name in sorted(members - promoted) if record.of(name).is_learner]
+    learners = [name for name in sorted(members - promoted) if previous.of(name).is_learner]
     joining = [instance.name for instance in previous.joining(cluster) if members]
-    allowed = max_learners(record.etcd_config(cluster.voters))
+    allowed = max_learners(previous.etcd_config(cluster.voters))
     if joining and len(learners) >= allowed:
         yield Finding(
             f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
@@ -64,13 +63,13 @@ def learner_conflicts(previous: LastUpdate, cluster: Cluster) -> Iterator[Findin
         )
 
 
-def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def _versions(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """An unsupported change of the minor version."""
     desired = cluster.settings.version
     running = {
         instance: version
         for instance in cluster.present
-        if (version := deployed.version_of(previous, instance))
+        if (version := previous.version_of(instance))
     }
     changing = [each for each in running if decide.is_change(running[each], desired)]
     members = (
@@ -97,12 +96,12 @@ def _objection(change: decide.Change) -> Finding | None:
     return decide.skip_objection(change.begin, change.desired) or decide.objection(change)
 
 
-def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def _lost(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """Lost voters that the others cannot remove, because they have no quorum."""
-    members, record = previous.members(cluster.name), cluster_record(previous, cluster.name)
+    members = previous.members
     marked = [instance.name for instance in cluster.instances if instance.lost]
-    removed = {name for name in marked if record.of(name).is_removed_as_lost}
-    voters = [name for name in members - removed if not record.of(name).is_learner]
+    removed = {name for name in marked if previous.of(name).is_removed_as_lost}
+    voters = [name for name in members - removed if not previous.of(name).is_learner]
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
     if lost and not quorum.may_remove(len(voters), remaining):

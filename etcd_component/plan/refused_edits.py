@@ -23,7 +23,8 @@ from etcd_component.plan.refusals import learner_conflicts, refusals
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 _RULES = (
     conflicts.problems,
@@ -38,9 +39,11 @@ _RULES = (
 )
 
 
-def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
+def overriding(previous: StackRecord, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
     """Report these alone: other errors would follow from them, with advice that does not apply."""
-    adopted = [cluster for cluster in clusters if adoption.pending(previous, cluster)]
+    adopted = [
+        cluster for cluster in clusters if adoption.pending(previous.cluster(cluster.name), cluster)
+    ]
     shared_ca = partial(cert_logins.shared_ca, clusters)
     return [
         *refusals(previous, clusters, adoption_refusals.problems, _lost_credentials),
@@ -49,15 +52,15 @@ def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[Config
     ]
 
 
-def _lost_credentials(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    if not previous.has_lost_credentials(cluster.name):
+def _lost_credentials(previous: ClusterRecord, _: Cluster) -> Iterator[Finding]:
+    if not previous.has_lost_credentials:
         return
     ruling = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
     if ruling.is_refused:
-        names = join_words([each.name for each in previous.installed(cluster.name)])
+        names = join_words([each.name for each in previous.installed])
         yield Finding(f"{ruling.reason}, but not uninstalled {names}", ruling.named(ruling.remedy))
 
 
-def of_updates(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
+def of_updates(previous: StackRecord, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
     """The errors in changes of members, certificates and passwords."""
     return [*refusals(previous, clusters, *_RULES), *root_password.refusals(previous, clusters)]

@@ -9,17 +9,15 @@ from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
-from etcd_component.plan import access, adoption
+from etcd_component.plan import adoption
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state import deployed
-from etcd_component.state.adopted_settings import is_auth_off
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 _NAMED = 5
 """The number of users that a message names."""
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if this update would take the member list away from Patroni.
 
     A cluster that has the fault already only gets a warning, so that it can still be repaired, and
@@ -28,12 +26,12 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     settings = cluster.settings
     if not (locked_out := _locked_out_patroni(settings)) or adoption.pending(previous, cluster):
         return
-    running = {deployed.version_of(previous, each) for each in cluster.present}
-    if kept := deployed.release(previous, cluster.name):
+    running = {previous.version_of(each) for each in cluster.present}
+    if kept := previous.release:
         running.add(kept.version)
-    former_roles = access.recorded(previous, cluster).get("users", {})
+    former_roles = previous.declared.get("users", {})
     loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
-    if settings.version not in running or loses_root or is_auth_off(previous, cluster.name):
+    if settings.version not in running or loses_root or previous.adoption.is_auth_off:
         yield locked_out
 
 
@@ -68,7 +66,7 @@ def _locked_out_patroni(settings: Settings) -> Finding | None:
     )
 
 
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """One warning with the faults that affect a user, and the upgrade that ends them all."""
     settings = cluster.settings
     faults = [*_reading_too_much(cluster), *_calls_for_root_only(cluster)]

@@ -7,22 +7,23 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from etcd_component.advice.text import Text, either
-from etcd_component.model import Cluster, Instance, resource_types
+from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import origin
-from etcd_component.state import given, machines
-from etcd_component.state.last_update import LastUpdate, RecordedInstance
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.stack import StackRecord
 
 
-def undeclared(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[RecordedInstance]:
+def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
     """The instances of the last update that are missing from the inventory."""
     declared = {instance.name for cluster in clusters for instance in cluster.instances}
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
 def refusals(
-    previous: LastUpdate, clusters: Sequence[Cluster], *, whole_stack: bool = True
+    previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool = True
 ) -> list[ConfigurationError]:
     """An error for each member or cluster that is renamed, moved, or removed though protected.
 
@@ -40,18 +41,19 @@ def refusals(
     return errors
 
 
-def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[ConfigurationError]:
+def _renumbered(previous: StackRecord, clusters: Iterable[Cluster]) -> Iterable[ConfigurationError]:
     """A new number for an address that is another member of the same cluster."""
     for cluster in clusters:
-        holders = _holders(previous.of_cluster(cluster.name))
-        moving = [each.name for each in cluster.instances if machines.moves(previous, each)]
+        record = previous.cluster(cluster.name)
+        holders = _holders(record.instances.values())
+        moving = [each.name for each in cluster.instances if record.moves(each)]
         for instance in cluster.instances:
             holder = holders.get(instance.node.address)
             if holder is None or holder.name == instance.name:
                 continue
             advice = ""
             if holder.name in moving:
-                if _may_be_another_machine(previous, holder, instance):
+                if _may_be_another_machine(record, holder, instance):
                     continue
                 advice = f"; if {holder.name} has moved, delete this address from known_hosts"
             yield ConfigurationError(
@@ -71,10 +73,10 @@ def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[C
 
 
 def _may_be_another_machine(
-    previous: LastUpdate, holder: RecordedInstance, instance: Instance
+    previous: ClusterRecord, holder: InstanceRecord, instance: Instance
 ) -> bool:
     """Whether the host key leaves it open who has the address now; the data there then shows it."""
-    former, own = given.login(previous, holder.name), given.login(previous, instance.name)
+    former, own = holder.claimed_with, previous.of(instance.name).claimed_with
     if former is None:
         return False
     is_shared = former.host_key is None or (own is not None and own.host_key == former.host_key)
@@ -82,7 +84,7 @@ def _may_be_another_machine(
 
 
 def _renamed(
-    previous: LastUpdate, clusters: Sequence[Cluster], *, whole_stack: bool
+    previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
 ) -> Iterable[ConfigurationError]:
     """A cluster that is missing while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
@@ -93,7 +95,7 @@ def _renamed(
         used = {instance.address for instance in instances}
         for cluster in clusters:
             shared = [each.node.address for each in cluster.present if each.node.address in used]
-            if previous.present(cluster.name) or not shared:
+            if previous.cluster(cluster.name).present or not shared:
                 continue
             yield ConfigurationError(
                 f"cluster {name}",
@@ -118,12 +120,12 @@ def _renamed(
             )
 
 
-def _moved(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
+def _moved(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
     """A machine that would move from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _holders(undeclared(previous, clusters))
     for cluster in clusters:
-        members = previous.present(cluster.name)
+        members = previous.cluster(cluster.name).present
         for instance in cluster.instances:
             holder = leaving.get(instance.node.address)
             if holder is None or holder.cluster == cluster.name or instance.name in members:
@@ -140,7 +142,7 @@ def _moved(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[Config
 
 
 def _protected(
-    previous: LastUpdate, clusters: Sequence[Cluster], refused: set[str]
+    previous: StackRecord, clusters: Sequence[Cluster], refused: set[str]
 ) -> Iterable[ConfigurationError]:
     """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
     missing = _missing_clusters(previous, clusters)
@@ -152,7 +154,7 @@ def _protected(
         names = join_words([instance.name for instance in protected])
         subject = "the cluster" if name in missing else names
         verb = "is" if name in missing or len(protected) == 1 else "are"
-        option = previous.is_protected(resource_types.CLUSTER, name)
+        option = previous.cluster(name).has_protect_option
         lift = "remove protect=True from the component, " if option else ""
         yield ConfigurationError(
             f"cluster {name}",
@@ -169,24 +171,24 @@ def _protected(
         )
 
 
-def by_cluster(instances: Iterable[RecordedInstance]) -> dict[str, list[RecordedInstance]]:
+def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:
     """The instances of each cluster, by number."""
     ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
     return {name: [*group] for name, group in groupby(ordered, key=lambda each: each.cluster)}
 
 
-def _joined(instances: Iterable[RecordedInstance]) -> list[RecordedInstance]:
-    return [instance for instance in instances if instance.joined and not instance.lost]
+def _joined(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
+    return [instance for instance in instances if instance.is_member and not instance.lost]
 
 
-def _holders(instances: Iterable[RecordedInstance]) -> Mapping[str, RecordedInstance]:
+def _holders(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:
     """Members by address, without instances that never joined: their addresses may still change."""
     return {instance.address: instance for instance in _joined(instances) if instance.address}
 
 
 def _missing_clusters(
-    previous: LastUpdate, clusters: Iterable[Cluster]
-) -> dict[str, list[RecordedInstance]]:
+    previous: StackRecord, clusters: Iterable[Cluster]
+) -> dict[str, list[InstanceRecord]]:
     """The members of clusters that are missing from the inventory, by cluster."""
     declared = {cluster.name for cluster in clusters}
     members = _joined(previous.instances.values())

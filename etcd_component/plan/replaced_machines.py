@@ -8,24 +8,25 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, Diagnostics
 from etcd_component.model.words import NEW_ADDRESS, join_words
 from etcd_component.plan import restore
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
-def is_replaced(previous: LastUpdate, instance: Instance) -> bool:
+def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
     """Whether another resource has taken, or is about to take, the place of a recorded one."""
-    before, now = machines.ids(previous, instance.name), instance.node.resource_ids
+    before, now = previous.of(instance.name).resource_ids, instance.node.resource_ids
     return bool(before.difference(now) and now - before) and not instance.lost
 
 
-def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
+def foresee(previous: StackRecord, clusters: Sequence[Cluster]) -> Diagnostics:
     """Warnings and refusals for a preview in which Pulumi is about to replace machines."""
     found = Diagnostics()
     for cluster in clusters:
-        replaced = [each for each in cluster.instances if is_replaced(previous, each)]
+        record = previous.cluster(cluster.name)
+        replaced = [each for each in cluster.instances if is_replaced(record, each)]
         coming = [each for each in replaced if None in each.node.resource_ids]
         names = [each.name for each in replaced]
-        if coming and (cost := _cost(previous, cluster, names)):
+        if coming and (cost := _cost(record, cluster, names)):
             found.error(
                 f"cluster {cluster.name}",
                 f"Pulumi would replace the machine of {join_words(names)}, and {cost}",
@@ -37,7 +38,7 @@ def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
             )
             continue
         for each in coming:
-            if not machines.rejoins(previous, each, "node"):
+            if not record.reinstalls(each):
                 found.warn(
                     Text(
                         "Pulumi replaces the machine of {name}, and the update stops if its member"
@@ -51,7 +52,7 @@ def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
 
 
 def refusals(
-    previous: LastUpdate, cluster: Cluster, gone: Mapping[str, str], empty: Container[str]
+    previous: ClusterRecord, cluster: Cluster, gone: Mapping[str, str], empty: Container[str]
 ) -> Iterator[ConfigurationError]:
     """Errors for the instances in `gone`, which says what shows that their machines are others.
 
@@ -69,7 +70,7 @@ def refusals(
                 "correct addresses that have changed, or mount the former data disks; if that data"
                 " is gone, set {etcd_restore} with `from` {source} and `number` {number}",
                 source=source,
-                number=restore.done(previous, cluster) + 1,
+                number=previous.restored + 1,
             ),
         )
     for each in cluster.instances:
@@ -99,13 +100,13 @@ def _rejoin(instance: Instance) -> str:
     return Text("set {etcd_rejoin:{number}} on its node", number=instance.rejoin + 1)
 
 
-def _voters(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+def _voters(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """Those that count for the quorum now: no new ones, but those that are just marked lost."""
-    names = previous.present(cluster.name)
+    names = previous.present
     return [each for each in cluster.instances if each.name in names and not each.learner]
 
 
-def _cost(previous: LastUpdate, cluster: Cluster, names: Container[str]) -> str:
+def _cost(previous: ClusterRecord, cluster: Cluster, names: Container[str]) -> str:
     """What the loss of these members does to the cluster; empty if it can replace them."""
     voters = _voters(previous, cluster)
     left = sum(not (each.lost or each.name in names) for each in voters)

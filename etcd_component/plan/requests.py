@@ -19,9 +19,7 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.shared.members import version
 from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
-from etcd_component.state import adoption, deployed, machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,16 +31,16 @@ class Request:
     """How its refusal begins, such as "etcd-4 cannot join"."""
 
 
-def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
+def asked(previous: ClusterRecord, cluster: Cluster) -> list[Request]:
     """The operations by which the declared cluster differs from the recorded one."""
     requests = []
     if restore.pending(previous, cluster):
         requests.append(Request(Operation.RESTORE, Text("{etcd_restore} cannot replace the data")))
-    if adoption.has_begun(previous, cluster.name) and adoption.is_pending(previous, cluster.name):
+    if previous.adoption.has_begun and previous.adoption.is_pending:
         return [*requests, *_during_adoption(previous, cluster), *_of_access(previous, cluster)]
-    if cluster.settings.adopt and not adoption.is_finished(previous, cluster.name):
+    if cluster.settings.adopt and not previous.adoption.is_finished:
         return [*requests, Request(Operation.ADOPTION, "the cluster cannot be adopted")]
-    if not previous.members(cluster.name):
+    if not previous.members:
         return [*requests, Request(Operation.CREATE, "the cluster cannot be created")]
     return [
         *requests,
@@ -53,7 +51,7 @@ def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
     ]
 
 
-def only_removes_clients(previous: LastUpdate, cluster: Cluster) -> bool:
+def only_removes_clients(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether members lack the revocation of removed clients, and no operation comes with it.
 
     Without their users, the certificates give no access through a member that misses the update.
@@ -63,35 +61,37 @@ def only_removes_clients(previous: LastUpdate, cluster: Cluster) -> bool:
     if not ending or any(each.name in ending for each in cluster.settings.clients):
         return False
     operations = {each.operation for each in asked(previous, cluster)}.difference(DETAILS)
-    return not (cluster_record(previous, cluster.name).under_way or operations)
+    return not (previous.under_way or operations)
 
 
-def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+def reverted(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     """The unfinished operations whose edit is undone, of those that others have to wait for."""
-    record, settings = cluster_record(previous, cluster.name), cluster.settings
-    adopted = adoption.recorded(previous, cluster.name)
-    if adopted and adoption.is_pending(previous, cluster.name):
+    settings = cluster.settings
+    adopted = previous.adoption.found
+    if adopted and previous.adoption.is_pending:
         # Until a node is claimed, the ID may be corrected.
-        is_bound = not settings.adopt or adoption.has_begun(previous, cluster.name)
+        is_bound = not settings.adopt or previous.adoption.has_begun
         if is_bound and settings.adopt != adopted.cluster_id:
             denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
             yield Request(Operation.ADOPTION, denial)
-    if record.restoring and not restore.pending(previous, cluster):
-        denial = Text("{etcd_restore} must stay, with number: {number},", number=record.restoring)
+    if previous.restoring and not restore.pending(previous, cluster):
+        denial = Text("{etcd_restore} must stay, with number: {number},", number=previous.restoring)
         yield Request(Operation.RESTORE, denial)
-    if settings.root_password_generation < record.root_generation:
-        denial = Text("{etcd_root_password_generation} must stay {n}", n=record.root_generation)
+    if settings.root_password_generation < previous.access.root_generation:
+        denial = Text(
+            "{etcd_root_password_generation} must stay {n}", n=previous.access.root_generation
+        )
         yield Request(Operation.PASSWORD_ROTATION, denial)
     is_tried = (each.name in previous.instances for each in previous.joining(cluster))
-    if Operation.GROW in record.under_way and not any(is_tried):
+    if Operation.GROW in previous.under_way and not any(is_tried):
         yield Request(Operation.GROW, "the new member cannot be taken back")
     running = {minor_of(each) for each in _running(previous, cluster)}
-    for change in record.under_way & {Operation.UPGRADE, Operation.DOWNGRADE}:
+    for change in previous.under_way & {Operation.UPGRADE, Operation.DOWNGRADE}:
         if running == {settings.minor}:
             yield Request(change, Text("{etcd_version} cannot go back"))
 
 
-def has_reached_version(previous: LastUpdate, cluster: Cluster) -> bool:
+def has_reached_version(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a member is known to run the declared minor version."""
     return cluster.settings.minor in map(minor_of, _running(previous, cluster))
 
@@ -101,15 +101,15 @@ def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Requ
         yield Request(operation, f"{join_words(names)} {denial}")
 
 
-def _during_adoption(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+def _during_adoption(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     """The record of the adoption has the members, since not all have joined in the state."""
-    adopted = adoption.recorded(previous, cluster.name)
+    adopted = previous.adoption.found
     assert adopted is not None
     declared = {each.name: each.node.address for each in cluster.instances}
     moved = [
         each.name
-        for each in previous.of_cluster(cluster.name)
-        if each.contacted and each.address != declared.get(each.name, each.address)
+        for each in previous.instances.values()
+        if each.is_claimed and each.address != declared.get(each.name, each.address)
     ]
     lost = [each.name for each in cluster.instances if each.lost]
     yield Request(Operation.ADOPTION, "the cluster cannot be adopted")
@@ -121,18 +121,18 @@ def _during_adoption(previous: LastUpdate, cluster: Cluster) -> Iterator[Request
         yield from _change(adopted.version, cluster.settings.version)
 
 
-def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
-    members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
+def _of_members(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
+    members = [each for each in cluster.present if each.name in previous.members]
     new = [each.name for each in previous.joining(cluster)]
-    moving = [each.name for each in members if machines.moves(previous, each)]
-    rejoining = [each.name for each in members if machines.rejoins(previous, each, "member")]
-    repaired = [each.name for each in members if machines.repairs(previous, each)]
+    moving = [each.name for each in members if previous.moves(each)]
+    rejoining = [each.name for each in members if previous.rejoins(each)]
+    repaired = [each.name for each in members if previous.repairs(each)]
     lost = [
         each.name
         for each in cluster.instances
-        if each.lost and not applied_to(previous, each).is_removed_as_lost
+        if each.lost and not previous.of(each.name).is_removed_as_lost
     ]
-    if Operation.CREATE not in cluster_record(previous, cluster.name).under_way:
+    if Operation.CREATE not in previous.under_way:
         yield from _named(Operation.GROW, new, "cannot join")
     yield from _named(Operation.SHRINK, previous.leaving(cluster), "cannot leave")
     yield from _named(Operation.MOVE, moving, "cannot get a new address")
@@ -141,19 +141,19 @@ def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
     yield from _named(Operation.REMOVE_LOST, lost, "cannot be removed")
 
 
-def _running(previous: LastUpdate, cluster: Cluster) -> list[str]:
-    rollouts = (applied_to(previous, each).rollout for each in cluster.present)
+def _running(previous: ClusterRecord, cluster: Cluster) -> list[str]:
+    rollouts = (previous.of(each.name).rollout for each in cluster.present)
     return [rollout.version for rollout in rollouts if rollout and rollout.version]
 
 
-def _of_version(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+def _of_version(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     wanted = cluster.settings.version
     behind = [each for each in _running(previous, cluster) if version.is_change(each, wanted)]
     if behind:
         # A change that skips a minor version has a refusal of its own.
         if not version.skip_objection(minor_of(behind[0]), minor_of(wanted)):
             yield from _change(behind[0], wanted)
-    elif release := deployed.release(previous, cluster.name):
+    elif release := previous.release:
         yield from _change(release.version, wanted)
 
 
@@ -165,7 +165,7 @@ def _change(running: str, wanted: str) -> Iterator[Request]:
         yield Request(Operation.PATCH_RELEASE, denial)
 
 
-def _of_settings(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+def _of_settings(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     changes = planned_changes(previous, cluster)
     yield from _named(Operation.RESTART, [*changes.restarts], "cannot restart")
     if any(absent.has_lower_quota(previous, cluster, each) for each in cluster.present):
@@ -178,12 +178,12 @@ def _of_settings(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
         yield Request(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
 
 
-def _of_access(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+def _of_access(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     if cert_logins.turns_off(previous, cluster):
         yield Request(Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off"))
     if unfit := cert_logins.unfit_authorities(previous, cluster):
         yield Request(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
-    if previous.members(cluster.name):
+    if previous.members:
         if "root" in access.new_passwords(previous, cluster):
             yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")
         removed = access.removed(previous, cluster)

@@ -7,13 +7,7 @@ from etcd_component.model import Cluster, Restore
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.sources import LATEST
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
-
-
-def done(previous: LastUpdate, cluster: Cluster) -> int:
-    """The number of the last restore; 0 without one."""
-    return cluster_record(previous, cluster.name).restored
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 def record(number: int, cluster: Cluster) -> list[Any]:
@@ -22,33 +16,33 @@ def record(number: int, cluster: Cluster) -> list[Any]:
     return [number, wanted.source if wanted else ""]
 
 
-def pending(previous: LastUpdate, cluster: Cluster) -> Restore | None:
+def pending(previous: ClusterRecord, cluster: Cluster) -> Restore | None:
     """The restore that `etcd_restore` asks for, unless it was done.
 
     None if the state cannot be read: all data would be replaced a second time.
     """
     wanted = cluster.settings.restore
-    is_new = wanted and previous.available and wanted.number > done(previous, cluster)
+    is_new = wanted and previous.available and wanted.number > previous.restored
     return wanted if is_new else None
 
 
-def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
+def begun_at(previous: ClusterRecord, cluster: Cluster) -> str:
     """The instance that the pending restore has begun with; empty if it has not begun."""
     wanted = pending(previous, cluster)
     for each in cluster.instances:
-        if wanted and applied_to(previous, each).restore.prepared == wanted.number:
+        if wanted and previous.of(each.name).restore.prepared == wanted.number:
             return each.name
     return ""
 
 
-def seed(previous: LastUpdate, cluster: Cluster) -> str:
+def seed(previous: ClusterRecord, cluster: Cluster) -> str:
     """The instance that gets the backup of a pending restore; else the first voter."""
     wanted = pending(previous, cluster)
     chosen = wanted and (wanted.survivor or begun_at(previous, cluster) or wanted.seed)
     return chosen or cluster.voters[0].name
 
 
-def needs_age(previous: LastUpdate, cluster: Cluster, instance: str) -> bool:
+def needs_age(previous: ClusterRecord, cluster: Cluster, instance: str) -> bool:
     """Whether an instance encrypts backups, or decrypts one for the pending restore."""
     backup, wanted = cluster.settings.backup, pending(previous, cluster)
     decrypts = wanted and wanted.keys and instance == seed(previous, cluster)
@@ -60,7 +54,7 @@ def request(wanted: Restore) -> str:
     return hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
 
 
-def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
+def begun_source(previous: ClusterRecord, cluster: Cluster) -> str:
     """The backup or kept data that the pending restore has begun with.
 
     Empty without one, or if `from` was corrected since.
@@ -68,17 +62,17 @@ def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
     wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
     if not (wanted and instance):
         return ""
-    progress = cluster_record(previous, cluster.name).of(instance).restore
+    progress = previous.of(instance).restore
     source, former = progress.source, progress.request
     # Release 0.2 recorded no request.
     is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
     return source if is_same and (BackupName.parse(source) or is_kept_name(source)) else ""
 
 
-def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
+def deletes_former_data(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether this update deletes the data from before a restore."""
     wanted = cluster.settings.restore
     if not (wanted and wanted.rm_former_data) or pending(previous, cluster):
         return False
-    members = map(cluster_record(previous, cluster.name).of, previous.present(cluster.name))
+    members = map(previous.of, previous.present)
     return any(member.restore.cleaned != wanted.number for member in members)

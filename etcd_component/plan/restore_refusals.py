@@ -6,25 +6,24 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
-from etcd_component.plan.restore import begun_at, done, pending
+from etcd_component.plan.restore import begun_at, pending
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The problems of a restore that could replace the wrong data, or not all of them."""
     if wanted := pending(previous, cluster):
         yield from _of_pending(previous, cluster, wanted)
     else:
         yield from _of_former(previous, cluster)
-        yield from fencing.problems(previous, cluster, done(previous, cluster))
+        yield from fencing.problems(previous, cluster, previous.restored)
 
 
-def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iterator[Finding]:
+def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> Iterator[Finding]:
     number = wanted.number
     if wanted.rm_former_data:
-        last = done(previous, cluster)
+        last = previous.restored
         older = f"to delete the data from before restore {last}, set number: {last}; "
         yield Finding(
             Text(
@@ -38,7 +37,7 @@ def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iter
     anew = f"set number: {number + 1} to begin with another member"
     # The data may be on a lost machine only.
     for instance in cluster.instances:
-        if instance.lost and applied_to(previous, instance).restore.prepared == number:
+        if instance.lost and previous.of(instance.name).restore.prepared == number:
             yield Finding(
                 Text("{began} {name}, which is lost", began=began, name=instance.name), anew
             )
@@ -64,9 +63,9 @@ def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iter
         )
 
 
-def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def _of_former(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """The problem of a number that was used."""
-    wanted, (last, source) = cluster.settings.restore, previous.last_restore(cluster.name)
+    wanted, last, source = cluster.settings.restore, previous.restored, previous.restored_from
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):

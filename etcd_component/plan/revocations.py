@@ -8,17 +8,14 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster, resource_names
-from etcd_component.plan import access
-from etcd_component.state import client_certificates
-from etcd_component.state.client_certificates import Revocations
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.pki import Revocations
 
 
-def planned(previous: LastUpdate, cluster: Cluster) -> Revocations:
+def planned(previous: ClusterRecord, cluster: Cluster) -> Revocations:
     """The recorded revocations, and those that this update adds."""
-    recorded = client_certificates.revocations(previous, cluster.name)
-    names = sorted({*recorded.ended, *client_certificates.clients(previous, cluster.name)})
+    recorded = previous.pki.revocations
+    names = sorted({*recorded.ended, *previous.pki.clients})
     by_client = {name: serials for name in names if (serials := ended(previous, cluster, name))}
     labels = [
         *(f"{name}:{number}" for name, number, known in _generations(previous, cluster) if known),
@@ -28,10 +25,10 @@ def planned(previous: LastUpdate, cluster: Cluster) -> Revocations:
     return Revocations(by_client, labels, _incomplete_cas(previous, cluster))
 
 
-def ended(previous: LastUpdate, cluster: Cluster, client: str) -> list[str]:
+def ended(previous: ClusterRecord, cluster: Cluster, client: str) -> list[str]:
     """The serial numbers of a client's certificates that have ended or end now, sorted."""
-    serials = {*client_certificates.revocations(previous, cluster.name).ended.get(client, ())}
-    issued = client_certificates.issued(previous, cluster.name, client)
+    serials = {*previous.pki.revocations.ended.get(client, ())}
+    issued = previous.pki.issued(client)
     login = next((each.login for each in cluster.settings.clients if each.name == client), None)
     if login is None or (issued.login, login) == ("certificate", "password"):
         serials |= issued.serials
@@ -47,7 +44,7 @@ def label(client: str, serials: Sequence[str]) -> str:
     return f"{client}:ended-{len(serials)}"
 
 
-def key_name(previous: LastUpdate, cluster: Cluster, client: Client) -> str:
+def key_name(previous: ClusterRecord, cluster: Cluster, client: Client) -> str:
     """The name of a client's private key. Another name makes a new key and a new certificate.
 
     It changes with the login, because a key that was harmless without its password must not become
@@ -60,7 +57,7 @@ def key_name(previous: LastUpdate, cluster: Cluster, client: Client) -> str:
     return resource_names.certificate_key(owner, *generations)
 
 
-def pending(previous: LastUpdate, cluster: Cluster) -> tuple[list[str], list[str]]:
+def pending(previous: ClusterRecord, cluster: Cluster) -> tuple[list[str], list[str]]:
     """What some member does not refuse yet: clients whose certificates end, and other entries."""
     wanted, lists = planned(previous, cluster), _installed(previous, cluster)
     missing = [each for each in wanted.labels if any(each not in entries for entries in lists)]
@@ -69,7 +66,7 @@ def pending(previous: LastUpdate, cluster: Cluster) -> tuple[list[str], list[str
     return ending, [each for each in missing if each not in clients]
 
 
-def lifted(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def lifted(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The installed entries whose certificates the members accept again."""
     wanted = planned(previous, cluster)
     staying = {*cluster.settings.revoked}.union(*wanted.ended.values())
@@ -78,19 +75,19 @@ def lifted(previous: LastUpdate, cluster: Cluster) -> list[str]:
         client, _, number = entry.partition(":")
         if not number:
             return [entry]
-        generations = client_certificates.issued(previous, cluster.name, client).generations
+        generations = previous.pki.issued(client).generations
         return generations.get(int(number), ()) if number.isdecimal() else ()
 
     dropped = {each for entries in _installed(previous, cluster) for each in entries}
     return sorted(each for each in dropped - {*wanted.labels} if {*serials(each)} - staying)
 
 
-def may_miss_certificates(previous: LastUpdate, cluster: Cluster) -> bool:
+def may_miss_certificates(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a trusted CA may have signed client certificates that the state does not know."""
     return bool({EXTERNAL, *_incomplete_cas(previous, cluster)} & {*cluster.settings.authorities})
 
 
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """The revoked generations that revoke nothing, although their certificates may be valid."""
     for name, number, is_known in _generations(previous, cluster):
         if not is_known and may_miss_certificates(previous, cluster):
@@ -105,25 +102,25 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
             )
 
 
-def _generations(previous: LastUpdate, cluster: Cluster) -> Iterator[tuple[str, int, bool]]:
+def _generations(previous: ClusterRecord, cluster: Cluster) -> Iterator[tuple[str, int, bool]]:
     """Client and number of each revoked generation, and whether the state has its serials."""
     for client in cluster.settings.clients:
         for number in client.revoked:
-            issued = client_certificates.issued(previous, cluster.name, client.name)
+            issued = previous.pki.issued(client.name)
             yield client.name, number, bool(issued.generations.get(number))
 
 
-def _installed(previous: LastUpdate, cluster: Cluster) -> list[Sequence[str]]:
-    lists = (applied_to(previous, each).revoked for each in cluster.present)
+def _installed(previous: ClusterRecord, cluster: Cluster) -> list[Sequence[str]]:
+    lists = (previous.of(each.name).revoked for each in cluster.present)
     return [entries for entries in lists if entries is not None]
 
 
-def _incomplete_cas(previous: LastUpdate, cluster: Cluster) -> list[int]:
-    recorded = client_certificates.revocations(previous, cluster.name)
-    known = {*recorded.ended, *client_certificates.clients(previous, cluster.name)}
-    existing = client_certificates.generated_cas(previous, cluster.name)
+def _incomplete_cas(previous: ClusterRecord, cluster: Cluster) -> list[int]:
+    recorded = previous.pki.revocations
+    known = {*recorded.ended, *previous.pki.clients}
+    existing = sorted(previous.pki.generated_cas)
     # `pulumi destroy --target` deletes the resources of a client without running the program.
-    if {*access.recorded(previous, cluster).get("clients", ())} - known:
+    if {*previous.declared.get("clients", ())} - known:
         return existing
     # A new CA may have the number of a deleted one.
     new = {*cluster.settings.authorities} - {*existing}

@@ -3,38 +3,37 @@
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import adoption
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
+def refusals(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
     """An error for each cluster whose current root password would be unknown."""
     for cluster in clusters:
-        if adoption.is_undecided(previous, cluster):
+        record = previous.cluster(cluster.name)
+        if adoption.is_undecided(record, cluster):
             continue  # No node has used what a refused update has recorded.
         number = cluster.settings.root_password_generation
-        needed = resource_names.root_password(cluster.name, max(number - 1, 1))
-        if previous.is_formed(cluster.name) and not previous.is_stashed(needed):
+        if record.is_formed and max(number - 1, 1) not in record.access.root_passwords:
             yield unknown_former(cluster)
-        current = recorded(previous, cluster)
+        current = recorded(record, cluster)
         if current and (error := unannounced_change(cluster, current)):
             yield error
 
 
-def is_repeated(previous: LastUpdate, cluster: Cluster) -> bool:
+def is_repeated(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the configured password is known to be that of the generation before."""
     given, number = cluster.settings.root_password, cluster.settings.root_password_generation
     return number > 1 and given == recorded(previous, cluster, number - 1)
 
 
-def recorded(previous: LastUpdate, cluster: Cluster, generation: int = 0) -> str:
+def recorded(previous: ClusterRecord, cluster: Cluster, generation: int = 0) -> str:
     """The password in the state for a generation, else the configured one; empty if unknown."""
     generation = generation or cluster.settings.root_password_generation
-    name = resource_names.root_password(cluster.name, generation)
-    password = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
-    return password if isinstance(password, str) else ""
+    return previous.access.root_passwords.get(generation, "")
 
 
 def unknown_former(cluster: Cluster) -> ConfigurationError:

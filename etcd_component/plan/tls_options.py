@@ -5,21 +5,21 @@ from typing import Any, Final
 
 from etcd_component.model import Cluster
 from etcd_component.render import yaml_text
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 _MIN, _MAX, _SUITES = "tls-min-version", "tls-max-version", "cipher-suites"
 _OLDEST, _NEWEST = "TLS1.2", "TLS1.3"
 _VERSIONS: Final = (_OLDEST, _NEWEST)
 
 
-def are_narrowed(previous: LastUpdate, cluster: Cluster) -> bool:
+def are_narrowed(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a handshake that the installed configuration accepts may fail with the new one."""
     new = cluster.settings.options
     if new.keys().isdisjoint((_MIN, _MAX, _SUITES)):
         return False
-    record = cluster_record(previous, cluster.name)
-    configs = (each.etcd_config for each in record.applied.values() if not each.is_removed_as_lost)
+    configs = (
+        each.etcd_config for each in previous.instances.values() if not each.is_removed_as_lost
+    )
     return any(_is_narrower(yaml_text.load(config), new) for config in configs if config)
 
 

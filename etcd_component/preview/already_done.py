@@ -11,18 +11,17 @@ from etcd_component.plan import trust
 from etcd_component.plan.changes import member_files, planned_changes
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.results import Report
 
 
-def remark(previous: LastUpdate, cluster: Cluster, report: Report) -> str:
+def remark(previous: ClusterRecord, cluster: Cluster, report: Report) -> str:
     """A correction of the preview's summary; empty if it needs none."""
     parts = "; ".join(_parts(previous, cluster, report))
     return parts and f"cluster {cluster.name}: the nodes are ahead of the state: {parts}"
 
 
-def up_to_date(previous: LastUpdate, cluster: Cluster, report: Report) -> list[str]:
+def up_to_date(previous: ClusterRecord, cluster: Cluster, report: Report) -> list[str]:
     """The members that run with all that the update installs, and so will not restart."""
     facts = {row.name: row.facts for row in report.rows if row.facts}
     return [
@@ -32,7 +31,7 @@ def up_to_date(previous: LastUpdate, cluster: Cluster, report: Report) -> list[s
     ]
 
 
-def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[str]:
+def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterator[str]:
     step = planned_changes(previous, cluster)
     facts = {row.name: row.facts for row in report.rows if row.facts}
     listed = {
@@ -55,9 +54,7 @@ def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[s
         "<has|have> rejoined already, and keep<s|> <its|their> data": [
             each.name
             for each in inspected
-            if facts[each.name].rejoin
-            >= each.rejoin
-            > applied_to(previous, each).joined_with.rejoin
+            if facts[each.name].rejoin >= each.rejoin > previous.of(each.name).joined_with.rejoin
         ],
         "run<s|> with the declared version and files already, and <does|do> not restart": [
             name for name in up_to_date(previous, cluster, report) if name in step.restarts
@@ -66,12 +63,14 @@ def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[s
     return (sentence(names, outcome) for outcome, names in outcomes.items() if names)
 
 
-def _is_current(previous: LastUpdate, cluster: Cluster, instance: Instance, facts: Facts) -> bool:
+def _is_current(
+    previous: ClusterRecord, cluster: Cluster, instance: Instance, facts: Facts
+) -> bool:
     """Whether it was started with what the update installs. New token keys always restart it."""
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
     if bundle is None or key is None or facts.unit != "active":
         return False
-    if applied_to(previous, instance).pki.get("token.pub", key).strip() != key.strip():
+    if previous.of(instance.name).pki.get("token.pub", key).strip() != key.strip():
         return False
     return facts.runs_the_files and (facts.version, facts.settings, facts.unit_file, facts.ca) == (
         cluster.settings.version,

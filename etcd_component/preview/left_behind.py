@@ -6,10 +6,8 @@ from urllib.parse import urlsplit
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_rotation, fencing, moves, restore
-from etcd_component.state import left_behind
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.left_behind import LeftBehind
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.left_behind import LeftBehind
 
 _ADVICE = (
     "Wipe the disks of those machines, or keep them powered off, and take their addresses out of"
@@ -17,7 +15,7 @@ _ADVICE = (
 )
 
 
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """A warning if the cluster has left machines behind, and this update affects their fence."""
     machines = fencing.left_behind(previous, cluster)
     if machines and (effects := [*_effects(previous, cluster, machines)]):
@@ -28,12 +26,12 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def of_destroy(previous: LastUpdate, cluster: str) -> Iterator[str]:
+def of_destroy(previous: ClusterRecord) -> Iterator[str]:
     """The same for a cluster that is destroyed, as a sentence without its full stop."""
-    if machines := left_behind.recorded(previous, cluster):
+    if machines := previous.left_behind:
         yield (
-            f"cluster {cluster} was restored without {_named(machines)}, and after the destroy"
-            f" nothing stops lost machines from serving the former data. {_ADVICE}"
+            f"cluster {previous.name} was restored without {_named(machines)}, and after the"
+            f" destroy nothing stops lost machines from serving the former data. {_ADVICE}"
         )
 
 
@@ -42,7 +40,7 @@ def _named(machines: Sequence[LeftBehind]) -> str:
 
 
 def _effects(
-    previous: LastUpdate, cluster: Cluster, machines: Sequence[LeftBehind]
+    previous: ClusterRecord, cluster: Cluster, machines: Sequence[LeftBehind]
 ) -> Iterator[str]:
     if _changes_peer_port(previous, cluster):
         yield "With another peer port, they CANNOT BE FENCED any more."
@@ -59,23 +57,23 @@ def _effects(
         yield "Removing them from the stack does not stop them, so the stack remembers them."
 
 
-def _changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:
-    installed = ((applied_to(previous, each).peer_url, each) for each in cluster.present)
+def _changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
+    installed = ((previous.of(each.name).peer_url, each) for each in cluster.present)
     return any(url and urlsplit(url).port != each.peer_port for url, each in installed)
 
 
 def _of_members(
-    previous: LastUpdate, cluster: Cluster, machines: Sequence[LeftBehind]
+    previous: ClusterRecord, cluster: Cluster, machines: Sequence[LeftBehind]
 ) -> Iterator[str]:
     """The changes that take away an address at which the lost machines look for their cluster."""
     if moving := [each.name for each in moves.unfinished(previous, cluster)]:
         yield f"the move of {join_words(moving)}"
-    members, staying = previous.present(cluster.name), {each.name for each in cluster.present}
+    members, staying = previous.present, {each.name for each in cluster.present}
     missed = {each.name for each in machines}
     if removed := [name for name in members if name not in staying | missed]:
         yield f"the removal of {join_words(removed)}"
     if restore.pending(previous, cluster):
         if staying.isdisjoint(members):
             yield "a restore on other machines"
-        elif restore.done(previous, cluster):
+        elif previous.restored:
             yield "another restore"

@@ -13,12 +13,12 @@ from etcd_component.plan.removals import by_cluster, undeclared
 from etcd_component.preview import left_behind
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from etcd_component.state import adoption
-from etcd_component.state.last_update import LastUpdate, RecordedInstance
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.stack import StackRecord
 
 
 def leaving(
-    previous: LastUpdate,
+    previous: StackRecord,
     clusters: Sequence[Cluster] = (),
     handed_back: Mapping[str, bool] = MappingProxyType({}),
 ) -> Iterator[str]:
@@ -29,8 +29,8 @@ def leaving(
     """
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
-        contacted = [each for each in instances if each.contacted and not each.lost]
-        returning = adoption.returning(previous, name)
+        contacted = [each for each in instances if each.is_claimed and not each.lost]
+        returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(
                 _named(kept), "<is|are> handed back, and keep<s|> running with <its|their> data"
@@ -46,7 +46,7 @@ def leaving(
             whole = all(each.name != name for each in clusters)
             clauses = [*_removal(name, removed, whole=whole)]
             unasked = {each.name for each in removed} - handed_back.keys()
-            if whole and unasked & {*adoption.from_other_tool(previous, name)}:
+            if whole and unasked & {*previous.cluster(name).adoption.from_other_tool}:
                 clauses.append("only members that were handed back keep running with their data")
             yield join("; ", clauses)
         if lost := [each for each in instances if each.lost]:
@@ -59,10 +59,10 @@ def leaving(
                 ),
             )
         if all(each.name != name for each in clusters):
-            yield from left_behind.of_destroy(previous, name)
+            yield from left_behind.of_destroy(previous.cluster(name))
 
 
-def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) -> Iterator[str]:
+def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) -> Iterator[str]:
     """The clauses of a sentence: who is removed, and what happens to the data."""
     if whole:
         yield f"cluster {cluster} is destroyed: {sentence(_named(removed), 'stop<s|>')}"
@@ -80,7 +80,7 @@ def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) 
         )
 
 
-def _data(instances: Sequence[RecordedInstance]) -> str:
+def _data(instances: Sequence[InstanceRecord]) -> str:
     known = [instance for instance in instances if instance.data_dir]
     directories = sorted({instance.data_dir for instance in known})
     if len(directories) > 1:
@@ -89,11 +89,11 @@ def _data(instances: Sequence[RecordedInstance]) -> str:
     return agreeing("<its|their> data", instances) + where
 
 
-def safeguards(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[str]:
+def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
     """A sentence for each cluster that `etcd_safeguard` protects."""
     for cluster in clusters:
         if cluster.settings.safeguard:
-            when = "" if cluster.name in previous.protected else " after this update"
+            when = "" if previous.cluster(cluster.name).protected else " after this update"
             yield (
                 Text(
                     "cluster {name}: {etcd_safeguard} is on; neither a member nor the cluster can"
@@ -104,5 +104,5 @@ def safeguards(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[st
             )
 
 
-def _named(instances: Sequence[RecordedInstance]) -> list[str]:
+def _named(instances: Sequence[InstanceRecord]) -> list[str]:
     return [f"{instance.name} ({instance.address or 'address unknown'})" for instance in instances]

@@ -9,15 +9,14 @@ from etcd_component.model import Cluster
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 _ENOUGH_ZONES = 3
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Parts of the summary, for the zones of a running cluster that change."""
-    before, after = given.zones(previous, cluster.name), Zones.of(cluster)
+    before, after = previous.zones, Zones.of(cluster)
     moved = [
         each.name for each in cluster.present if each.zone != before.by_instance.get(each.name)
     ]
@@ -51,7 +50,7 @@ def handover(cluster: Cluster, leader: str, *, only_with_changes: bool = False) 
     )
 
 
-def warnings(previous: LastUpdate, cluster: Cluster, others: Iterable[Cluster]) -> Iterator[str]:
+def warnings(previous: ClusterRecord, cluster: Cluster, others: Iterable[Cluster]) -> Iterator[str]:
     """The weaknesses of the layout that the update leaves; `others` may share its machines.
 
     None of them is a refusal: the repair after the loss of a zone passes through such layouts.
@@ -67,10 +66,10 @@ def warnings(previous: LastUpdate, cluster: Cluster, others: Iterable[Cluster]) 
             yield Text("cluster {name}: {text}", name=cluster.name, text=text)
 
 
-def _of_quorum(previous: LastUpdate, cluster: Cluster, zones: Zones) -> Iterator[str]:
+def _of_quorum(previous: ClusterRecord, cluster: Cluster, zones: Zones) -> Iterator[str]:
     voters = [each.name for each in cluster.voters]
     staying = {each.name for each in cluster.present}
-    gone = [name for name in previous.present(cluster.name) if name not in staying]
+    gone = [name for name in previous.present if name not in staying]
     when = f"after the removal of {join_words(gone)}, " if gone else ""
     if len(zones.names(voters)) < _ENOUGH_ZONES:
         fix = "Spread the voters over at least three zones"

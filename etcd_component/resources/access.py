@@ -157,7 +157,7 @@ def _password(
     if user.password is not None:
         return pulumi.Output.secret(user.password)
     name = resource_names.user_password(context.cluster.name, user.name, user.password_generation)
-    stash = generated.stash(context.previous, name, generated.password, opts)
+    stash = generated.stash(name, generated.password, opts)
     return stash.output.apply(_present)
 
 

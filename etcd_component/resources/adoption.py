@@ -7,13 +7,11 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
-from etcd_component.model import resource_names
 from etcd_component.plan import adoption as adoptions
 from etcd_component.resources import ordering, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.state import adoption as records
-from etcd_component.state.record import applied_to
+from etcd_component.shared.operations.operations import Operation
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
@@ -25,7 +23,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     adoption = adoptions.of(previous, cluster)
     if adoption is None:
         return []
-    has_begun = records.has_begun(previous, cluster.name)
+    has_begun = previous.adoption.has_begun
     may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not has_begun)
     if cluster.settings.adoption is None and not may_lack_review:
         raise pulumi.RunError(
@@ -37,7 +35,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
     # Only the first run may read root's password from a node, so that is recorded before.
     opts = ordering.after([context.root.stash], opts)
-    is_first = not previous.is_stashed(resource_names.record(cluster.name, "adopted"))
+    is_first = previous.adoption.found is None
     return [context.remember("adopted", value, opts, permanent=has_begun or is_first)]
 
 
@@ -59,10 +57,10 @@ def guard_order(
     if context.adopting:
         # Deleting a guard hands its member back, which restarts it: one at a time.
         return pulumi.ResourceOptions(depends_on=list(guards))
-    is_lifted = cluster.name in previous.protected and not cluster.settings.safeguard
+    is_lifted = previous.protected and not cluster.settings.safeguard
     if adoptions.of(previous, cluster) is None or is_lifted:
         return pulumi.ResourceOptions()  # A dead machine must not keep the others protected.
-    if previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY in previous.under_way:
         # Nor from getting the guards whose deletion lets the next destroy go on.
         return pulumi.ResourceOptions()
     # With `--target`, the engine fails if a recorded dependency is registered too late.
@@ -88,7 +86,7 @@ def finish(
     told: list[remote.Command] = []
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
-        if applied_to(previous, model).knows_adoption_finished:
+        if previous.of(model.name).knows_adoption_finished:
             frozen = steps.after([instance.checked], ignore_changes=["*"])
             told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
         elif model.name in adoption.members and not model.lost:

@@ -14,8 +14,8 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
 from etcd_component.resources import ordering, run, sdk
 from etcd_component.resources.commands import Machine
-from etcd_component.resources.recorded_login import Scripts
-from etcd_component.state import applied
+from etcd_component.resources.steering import Scripts
+from etcd_component.state.records.machine import Claim
 
 _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
@@ -30,14 +30,14 @@ def claim(
     options: _Options,
     more: pulumi.ResourceOptions | None = None,
     generation: str = "",
-    continues: str = "",
+    continues: Claim | None = None,
 ) -> remote.Command:
     """Upload the agent, and have it claim the machine for `name`.
 
     `scripts` makes the command lines from the agent's path, which is relative to the login's home.
     Nothing runs before `ready` is known; everything runs again for another `generation`. With
-    another address, the former machine is uninstalled first, unless the claim `continues` the one
-    that the state has for that name: then it is the same machine. `options` makes the options of
+    another address, the former machine is uninstalled first, unless the claim `continues` one
+    that the state has recorded: then it is the same machine. `options` makes the options of
     a resource from those it depends on; `more` is for the claim alone. Raises RunError if the agent
     cannot be packed.
     """
@@ -75,14 +75,13 @@ def claim(
     )
     uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))
     lines = lines_for(path)
-    before = applied.read(machine.previous, continues).claim if continues else None
     return machine.run(
         node,
         create=lines.create,
         update=lines.update,
         delete=lines.delete,
         stdin=start(program),
-        machine=(before and before.first_address) or machine.address,
+        machine=(continues and continues.first_address) or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )
 

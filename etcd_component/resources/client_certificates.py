@@ -10,8 +10,7 @@ from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.plan import revocations
 from etcd_component.resources import ordering
 from etcd_component.resources.pki import Identity, Pki, Revoked
-from etcd_component.state import client_certificates
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 class Client(pulumi.ComponentResource):
@@ -26,7 +25,7 @@ class Client(pulumi.ComponentResource):
     """Every certificate of the client's revoked generations."""
 
     def __init__(
-        self, args: Model, cluster: Cluster, previous: LastUpdate, opts: pulumi.ResourceOptions
+        self, args: Model, cluster: Cluster, previous: ClusterRecord, opts: pulumi.ResourceOptions
     ) -> None:
         """Register the serial numbers of all generations but the current one."""
         name = resource_names.client(cluster.name, args.name)
@@ -35,7 +34,7 @@ class Client(pulumi.ComponentResource):
         self._prefix = name
         self._key_name = revocations.key_name(previous, cluster, args)
         # Higher ones too: the certificates of a generation stay valid if its edit is undone.
-        recorded = client_certificates.issued(previous, cluster.name, args.name).generations
+        recorded = previous.pki.issued(args.name).generations
         others = {*range(1, args.cert_generation), *recorded} - {args.cert_generation}
         frozen = pulumi.ResourceOptions(parent=self, ignore_changes=["*"])
         former = {

@@ -5,16 +5,15 @@ import time
 import pulumi
 from pulumi_command import local
 
-from etcd_component.model import Cluster, Instance, resource_types
-from etcd_component.plan import restore
-from etcd_component.resources import ordering
-from etcd_component.state import failed_bootstrap, machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.plan import failed_bootstrap, restore
+from etcd_component.resources import ordering, steering
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 def read(
-    previous: LastUpdate, cluster: Cluster, opts: pulumi.ResourceOptions
+    previous: ClusterRecord, cluster: Cluster, opts: pulumi.ResourceOptions
 ) -> tuple[pulumi.Resource, pulumi.Output[int]]:
     """A Command, and its seconds since 1970 for a bootstrap, a new node's preflight or a restore.
 
@@ -22,16 +21,14 @@ def read(
     update may use the result.
     """
     is_needed = (
-        not cluster_record(previous, cluster.name).has_founders
+        previous.founders is None
         or failed_bootstrap.founders_changed(previous, cluster)
         or any(is_new_node(previous, instance) for instance in cluster.instances)
         or restore.pending(previous, cluster) is not None
-        or previous.is_partly_destroyed(cluster.name)
+        or Operation.DESTROY in previous.under_way
     )
-    name = f"{cluster.name}-clock"
-    recorded = previous.outputs.get((resource_types.LOCAL_COMMAND, name), {})
-    # A Command runs again when an input changes.
-    count = int(recorded.get("environment", {}).get("READING", 0)) + is_needed
+    name = resource_names.clock(cluster.name)
+    count, printed_before = steering.clock_reading(name, again=is_needed)
     command = local.Command(
         name,
         create="date +%s",
@@ -44,15 +41,15 @@ def read(
         if not (printed and printed.strip().isdecimal()):
             return 0  # Mocks run nothing. The agent takes 0 for an unknown time.
         # `--target` may skip the Command, and an old time would make revisions go back.
-        return int(time.time() if printed == recorded.get("stdout") else printed)
+        return int(time.time() if printed == printed_before else printed)
 
     # A transform may make the output secret, and with it what the next update must read.
     return command, ordering.awaited(pulumi.Output.unsecret(command.stdout.apply(seconds)))
 
 
-def is_new_node(previous: LastUpdate, instance: Instance) -> bool:
+def is_new_node(previous: ClusterRecord, instance: Instance) -> bool:
     """Whether no update has claimed the machine at the instance's address."""
-    claim = applied_to(previous, instance).claim
+    claim = previous.of(instance.name).claim
     is_claimed = claim is not None and claim.first_address == instance.node.address
-    is_known = is_claimed or machines.has_moved(previous, instance)
+    is_known = is_claimed or previous.has_moved(instance)
     return not instance.lost and not is_known

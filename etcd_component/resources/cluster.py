@@ -39,7 +39,7 @@ from etcd_component.resources.pki import Identity
 from etcd_component.resources.placeholders import derived, leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.review import UpdateReview
 from etcd_component.resources.stack_settings import unread_settings
-from etcd_component.state import formats, release_0_1
+from etcd_component.state import formats
 
 _Arguments: TypeAlias = EtcdClusterArgs | Mapping[str, object]
 if TYPE_CHECKING:
@@ -150,7 +150,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         self._run = run.current()
         previous = self._run.previous
         self._run.declare(name)
-        self._has_former_outputs = release_0_1.has_former_outputs(previous, name)
+        self._has_former_outputs = previous.cluster(name).has_former_outputs
         model: Cluster | None = args if isinstance(args, Cluster) else None
         review = None
         if model and name not in self._run.reviewed:
@@ -164,7 +164,9 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
-            self._resources = ClusterResources(self, self._with_options(model), previous, {})
+            self._resources = ClusterResources(
+                self, self._with_options(model), previous.cluster(name), {}
+            )
             self._add_finished(name, self._resources.settled)
             self._complete(self._resources, review)
         else:
@@ -213,7 +215,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             f"{name}-{seq}": Sources(arguments.needed_by(at), arguments.is_output(f"{at}.address"))
             for seq, at in places.items()
         }
-        resources = ClusterResources(self, model, previous, sources)
+        resources = ClusterResources(self, model, previous.cluster(model.name), sources)
         self._complete(resources, review)
         return resources
 

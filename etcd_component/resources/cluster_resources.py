@@ -10,7 +10,7 @@ from pulumi_command import remote
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.plan import ca_rotation, moves
+from etcd_component.plan import ca_rotation, failed_bootstrap, moves
 from etcd_component.plan.restore import seed
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
@@ -40,8 +40,7 @@ from etcd_component.resources.instance import (
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import root_credentials
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from etcd_component.state import failed_bootstrap
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 class ClusterResources:
@@ -56,7 +55,7 @@ class ClusterResources:
         self,
         parent: pulumi.Resource,
         args: Cluster,
-        previous: LastUpdate,
+        previous: ClusterRecord,
         sources: Mapping[str, Sources],
     ) -> None:
         """`sources` are by instance name; a cluster from an inventory has none."""
@@ -128,7 +127,7 @@ class ClusterResources:
         # Only some updates use the clock, or the owner in root's password, but all wait for them:
         # with `--target`, the engine fails if a recorded dependency is registered too late.
         self._owner = generated.stash(
-            self._previous, name, generated.identifier, ordering.after([reading], self._protected)
+            name, generated.identifier, ordering.after([reading], self._protected)
         )
         owner = self._owner.output
         root = root_credentials(
@@ -171,7 +170,7 @@ class ClusterResources:
 
         Before the cluster is formed, no member knows them. A restored cluster has a quorum again.
         """
-        if self._previous.is_formed(self.model.name):
+        if self._previous.is_formed:
             survivor = self._instances[seed(self._previous, self.model)]
             self._done += [
                 member.remove(survivor, instance.name, instance.peer_url, "lost", self._done)
@@ -303,17 +302,24 @@ class ClusterResources:
         `certified` are done when all certificates are installed, `rollouts` when every member runs
         with the trusted CAs. No step is complete while an instance is left out.
         """
-        steps = {
-            ca_rotation.certified(self.model): [*certified, *rollouts.values()],
-            ca_rotation.signs(self.model): certified,
-            ca_rotation.trusted(self.model): [*rollouts.values()],
-        }
+        name, pki = self.model.name, self._previous.pki
+        signer, trusted = (
+            ca_rotation.signer_label(self.model),
+            ca_rotation.trusted_labels(self.model),
+        )
         reaches_all = not any(instance.is_absent for instance in self.model.instances)
-        self._done += [
-            persisted_value(self._previous, name, "done", opts=ordering.after(after, self._child))
-            for name, after in steps.items()
-            if name and (reaches_all or self._previous.is_stashed(name))
-        ]
+
+        def complete(step: str, *after: pulumi.Resource) -> None:
+            self._done.append(
+                persisted_value(step, "done", opts=ordering.after(after, self._child))
+            )
+
+        if reaches_all or pki.is_certified:
+            complete(resource_names.record(name, "certified"), *certified, *rollouts.values())
+        if signer and (reaches_all or signer in pki.signing):
+            complete(resource_names.ca_step(name, [signer], "signs"), *certified)
+        if trusted and (reaches_all or trusted in pki.trusted):
+            complete(resource_names.ca_step(name, trusted, "trusted"), *rollouts.values())
 
     def add_safeguard(self, finished: pulumi.Resource) -> None:
         """Register the resource that the engine refuses to delete while `etcd_safeguard` is true.

@@ -13,14 +13,11 @@ from pulumi_command import remote
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.model import Node, resource_types
+from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import placeholders, run, sdk
-from etcd_component.resources.recorded_login import Scripts
-from etcd_component.resources.steering import Steering
+from etcd_component.resources import placeholders, run, sdk, steering
+from etcd_component.resources.steering import Scripts, Steering
 from etcd_component.ssh import Login
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
 
 # The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
 # and one that does not answer delays a run by some 30.
@@ -34,7 +31,6 @@ class Machine:
     def __init__(
         self,
         node: Node,
-        previous: LastUpdate,
         program: str,
         *,
         lost: bool,
@@ -47,13 +43,12 @@ class Machine:
         Commands of such a machine have no script, so they never connect. `program` is the path of
         the agent there. Messages about the machine are in `terms`. For the rest see `Steering`.
         """
-        self.previous = previous
         self.program = program
         self.lost = lost
         self.terms = terms
         self.login = node.login
         self.address = node.address
-        self.steering = Steering(previous, node.login, lost, must_run, defer)
+        self.steering = Steering(node.login, lost, must_run, defer)
         self._sudo = as_root(sudo=node.login.sudo)
 
     def derived(self, value: Any) -> Any:
@@ -193,7 +188,6 @@ class Machine:
 
 
 def persisted_value(
-    previous: LastUpdate,
     name: str,
     value: pulumi.Input[Any],
     *,
@@ -212,10 +206,8 @@ def persisted_value(
         if permanent
         else pulumi.ResourceOptions(replace_on_changes=["input"])
     )
-    recorded = previous.marked_output(resource_types.STASH, name, "output")
-    if permanent and recorded is not None and not has_ciphertext(recorded):
-        # `--replace` takes the value of this run, although its changes are ignored.
-        value = replace_secrets(recorded, lambda secret: pulumi.Output.secret(revealed(secret)))
+    if permanent:
+        value = steering.first_value(name, value)
     return pulumi.Stash(name, input=value, opts=pulumi.ResourceOptions.merge(opts, changes))
 
 

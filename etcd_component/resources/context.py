@@ -11,8 +11,7 @@ from etcd_component.plan import adoption
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import RootCredentials
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +19,7 @@ class ClusterContext:
     """The cluster, its CAs, and what every command on its nodes needs."""
 
     cluster: Cluster
-    previous: LastUpdate
+    previous: ClusterRecord
     pki: Pki
     owner_record: pulumi.Stash
     """Holds `owner`. Every node depends on it, so it is deleted only with the whole cluster."""
@@ -47,8 +46,8 @@ class ClusterContext:
         The stack's ID is yet to be generated, and a node with a member refuses a new ID unless it
         is adopted. After a failed first update, members may run that the state does not show.
         """
-        previous, name = self.previous, self.cluster.name
-        was_tried = previous.of_cluster(name) or cluster_record(previous, name).owner
+        previous = self.previous
+        was_tried = previous.instances or previous.owner
         return previous.available and not (was_tried or self.adopting or self.restored)
 
     def remember(
@@ -61,4 +60,4 @@ class ClusterContext:
     ) -> pulumi.Stash:
         """Register a record of the cluster; see `persisted_value`."""
         name = resource_names.record(self.cluster.name, kind)
-        return persisted_value(self.previous, name, value, permanent=permanent, opts=opts)
+        return persisted_value(name, value, permanent=permanent, opts=opts)

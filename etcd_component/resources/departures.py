@@ -22,7 +22,7 @@ def only_after(run: Run, cluster: Cluster, steps: Sequence[pulumi.Resource]) -> 
     recorded = Counter(
         each.name for each in previous.resources if each.kind == resource_types.CLUSTER
     )
-    members = {instance.name for instance in previous.of_cluster(cluster.name)}
+    members = previous.cluster(cluster.name).instances.keys()
     leaving = members - {instance.name for instance in cluster.instances}
 
     def deletes() -> bool:
@@ -51,7 +51,10 @@ def _drops_credentials(run: Run, cluster: Cluster) -> bool:
     name, previous = cluster.name, run.previous
     staying = {
         *run.commands,
-        *(revocations.key_name(previous, cluster, each) for each in cluster.settings.clients),
+        *(
+            revocations.key_name(previous.cluster(cluster.name), cluster, each)
+            for each in cluster.settings.clients
+        ),
         *(
             resource_names.user_password(name, user.name, user.password_generation)
             for user in cluster.all_users

@@ -12,29 +12,25 @@ from typing import Any
 import pulumi
 import pulumi_tls as tls
 
-from etcd_component.model import resource_types
-from etcd_component.resources import ordering
+from etcd_component.resources import ordering, steering
 from etcd_component.resources.commands import persisted_value
-from etcd_component.state.last_update import LastUpdate
 
 
 def stash(
-    previous: LastUpdate,
     name: str,
     make: Callable[[pulumi.Output[bytes]], pulumi.Input[Any]],
     opts: pulumi.ResourceOptions,
 ) -> pulumi.Stash:
     """A Stash of what `make` derives from 32 random bytes, unless the state has its value."""
-    recorded = previous.marked_output(resource_types.STASH, name, "output")
-    if recorded and (resource_types.PRIVATE_KEY, name) not in previous.outputs:
+    if steering.is_stashed_without_key(name):
         # It was configured, or release 0.2 drew it. The recorded value takes the place of this one.
-        return persisted_value(previous, name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
+        return persisted_value(name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
     unprotected = opts.merge(pulumi.ResourceOptions(protect=False))
     key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=unprotected)
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
     # Also once the value is recorded: a refused destroy deletes what nothing depends on.
     opts = opts.merge(pulumi.ResourceOptions(depends_on=[key]))
-    return persisted_value(previous, name, make(ordering.awaited(random)), opts=opts)
+    return persisted_value(name, make(ordering.awaited(random)), opts=opts)
 
 
 def identifier(random: pulumi.Output[bytes]) -> pulumi.Output[str]:

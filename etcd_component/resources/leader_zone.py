@@ -73,7 +73,7 @@ def with_leader_placed(
         owner, logins = await context.owner.future(), await context.root.logins.future()
         if failed or not (owner and logins):
             return steps
-        ran = [await steering.has_run(context.previous, step) for step in steps]
+        ran = [await steering.has_run(step) for step in steps]
         # Pulumi does not see the handover, and would certify that the cluster is unchanged.
         if any(ran) or not line.limits_changes:
             await _place_and_report(cluster, voters, owner, logins)

@@ -8,7 +8,7 @@ from etcd_component.plan import fencing
 from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
-from etcd_component.state.left_behind import stash_name
+from etcd_component.state.records.left_behind import stash_name
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Stash]:
@@ -19,7 +19,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     """
     previous, cluster = context.previous, context.cluster
     stashes = [
-        persisted_value(previous, stash_name(cluster.name, each), [*astuple(each)], opts=opts)
+        persisted_value(stash_name(cluster.name, each), [*astuple(each)], opts=opts)
         for each in fencing.left_behind(previous, cluster)
     ]
     if context.restored:

@@ -13,7 +13,6 @@ from etcd_component.observe import machines, moves
 from etcd_component.resources import sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run
-from etcd_component.state.machines import other_monitor
 
 
 async def identified(
@@ -70,7 +69,7 @@ def with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
         not monitor
         or configuration.unknown
         or is_offline
-        or not other_monitor(run.previous, monitor)
+        or not run.previous.monitor.displaced_by(monitor)
     ):
         return configuration
     with run.key_directory("etcd-machines-") as directory:

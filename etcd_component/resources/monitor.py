@@ -33,8 +33,8 @@ from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.placeholders import leave_secrets_open, mask_inputs, masked
-from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.steering import Scripts
 from etcd_component.shared.protocol.sections import join_sections
 from etcd_component.state import formats
 
@@ -108,9 +108,7 @@ class Monitor(pulumi.ComponentResource):
         )
         self._model = model
         self._clusters = clusters
-        self._machine = Machine(
-            model.node, self._previous, MONITOR_PROGRAM, lost=model.lost, terms=model.terms
-        )
+        self._machine = Machine(model.node, MONITOR_PROGRAM, lost=model.lost, terms=model.terms)
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 
@@ -152,13 +150,13 @@ class Monitor(pulumi.ComponentResource):
     def _create_credentials(self, name: str) -> None:
         """The stack's ID; a password and a certificate if the monitor listens for others."""
         child = pulumi.ResourceOptions(parent=self)
-        owner = generated.stash(self._previous, f"{name}-owner", generated.identifier, child)
+        owner = generated.stash(f"{name}-owner", generated.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
         self._values: Sequence[str | pulumi.Output[str]] = self._model.url, "", "", ""
         self._own_secrets: dict[str, pulumi.Input[str]] = {}
         if not self._model.is_local:
-            stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
-            ca, certificate, key = pki.listener(self._previous, name, self._model, self)
+            stash = generated.stash(f"{name}-password", generated.password, child)
+            ca, certificate, key = pki.listener(self._previous.monitor, name, self._model, self)
             self._values = self._model.url, ca, units.USER, stash.output
             self._own_secrets = {
                 "tls/ca.crt": ca,
@@ -214,7 +212,7 @@ class Monitor(pulumi.ComponentResource):
             ready=self._owner,
             options=lambda after: ordering.after(steps, self._child([*after, *self._sources])),
             more=pulumi.ResourceOptions(protect=protect or None, aliases=aliases),
-            continues=former or self._name,
+            continues=self._previous.monitor.of(former or self._name).claim,
         )
 
     def _secrets(self) -> pulumi.Output[str]:

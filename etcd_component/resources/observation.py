@@ -45,8 +45,11 @@ def observe(
     configuration = machines.with_moved_monitor(configuration, run)
     may_connect = (configuration.drift and have_booted) or not is_preview
     if may_connect:
-        marked = (with_absent_marked(run.previous, each) for each in configuration.clusters)
-        marked = (with_kept_preferences(run.previous, each) for each in marked)
+        marked = (
+            with_absent_marked(run.previous.cluster(each.name), each)
+            for each in configuration.clusters
+        )
+        marked = (with_kept_preferences(run.previous.cluster(each.name), each) for each in marked)
         configuration = replace(configuration, clusters=tuple(marked))
         today = [node.login for node in configuration.nodes.values()]
         for cluster in configuration.clusters:
@@ -69,7 +72,7 @@ def observe(
     drift = None
     if configuration.drift and is_preview and clusters:
         for cluster in clusters if have_booted and not hanging else ():
-            if warning := running_etcd.warning(run.previous, cluster):
+            if warning := running_etcd.warning(run.previous.cluster(cluster.name), cluster):
                 warn(warning)
         drift = DriftObserver(clusters, run.previous)
         run.clean_ups.append(drift.clean_up)
@@ -80,9 +83,9 @@ def _adopted(
     cluster: Cluster, configuration: Configuration, run: Run, warn: _Warn
 ) -> tuple[Cluster, list[str]]:
     """The cluster with what its pending adoption finds, and sentences about that."""
-    if not adoption.pending(run.previous, cluster):
+    if not adoption.pending(run.previous.cluster(cluster.name), cluster):
         return cluster, []
-    found = inspected(run.previous, cluster, configuration.checksums)
+    found = inspected(run.previous.cluster(cluster.name), cluster, configuration.checksums)
     version = found.cluster.settings.version
     if version != cluster.settings.version and (advice := releases.advice(version)):
         warn(f"cluster {cluster.name}: " + advice)
@@ -99,8 +102,8 @@ def _with_backup(cluster: Cluster, run: Run, warn: _Warn) -> Cluster:
     if not cluster.settings.restore:
         return cluster
     with run.key_directory("etcd-restore-") as directory:
-        cluster = with_progress(run.previous, cluster, directory)
-        located = locate(run.previous, cluster, directory)
+        cluster = with_progress(run.previous.cluster(cluster.name), cluster, directory)
+        located = locate(run.previous.cluster(cluster.name), cluster, directory)
     if not located:
         return cluster
     cluster, backup = located

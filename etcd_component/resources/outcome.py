@@ -8,12 +8,12 @@ from pulumi_command import remote
 
 from etcd_component.advice.text import render
 from etcd_component.model import Cluster
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.outcome import done
 
 
 def report(
-    previous: LastUpdate,
+    previous: ClusterRecord,
     cluster: Cluster,
     members: Mapping[str, remote.Command],
     rollouts: Mapping[str, remote.Command],

@@ -24,8 +24,10 @@ from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry, run
 from etcd_component.resources.placeholders import derived, masked
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
-from etcd_component.state import client_certificates, deployed, formats
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state import formats
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.monitor import MonitorRecord
+from etcd_component.state.records.pki import CertificateRecord
 
 _HOURS = 24
 _CA, _LEAF = resource_types.CA_CERTIFICATE, resource_types.CERTIFICATE
@@ -78,7 +80,7 @@ class Pki(pulumi.ComponentResource):
     def __init__(
         self,
         cluster: Cluster,
-        previous: LastUpdate,
+        previous: ClusterRecord,
         revoked: Sequence[pulumi.Output[list[Revoked]]],
         opts: pulumi.ResourceOptions,
     ) -> None:
@@ -111,7 +113,7 @@ class Pki(pulumi.ComponentResource):
         self.crl = pulumi.Output.all(self._signer.certificate, self._signer.key, serials).apply(
             lambda known: _crl(*known)
         )
-        record = {client_certificates.OUTPUT: asdict(planned)}
+        record = {"revocations": asdict(planned)}
         self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle, **record})
 
     @property
@@ -121,7 +123,7 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(self._signer.key)
 
     def _is_out_of_date(self, number: int) -> bool:
-        pem = deployed.generated_ca(self._previous, self._cluster.name, number)
+        pem = self._previous.pki.ca(number).pem
         return is_out_of_date(pem, certificate_expiry.now().timestamp())
 
     def _release_expired(self) -> None:
@@ -129,11 +131,9 @@ class Pki(pulumi.ComponentResource):
 
         The engine deletes nothing that was protected when the update began.
         """
-        previous, cluster = self._previous, self._cluster.name
-        if cluster not in previous.protected:
+        if not self._previous.protected:
             return
-        numbers = {resource_names.ca_number(cluster, name) for _, name in previous.outputs}
-        for number in filter(None, numbers):
+        for number in self._previous.pki.generated_cas:
             if number not in self._settings.authorities and self._is_out_of_date(number):
                 self._generate(number)
 
@@ -167,7 +167,9 @@ class Pki(pulumi.ComponentResource):
                 common_name=name, organization=_ORGANISATION, organizational_unit=unit
             ),
             allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
-            validity_period_hours=_hours(self._previous, _CA, name, self._settings.ca_days),
+            validity_period_hours=_hours(
+                self._previous.pki.ca(number), _CA, name, self._settings.ca_days
+            ),
             is_ca_certificate=True,
             set_subject_key_id=True,
             opts=pulumi.ResourceOptions.merge(child, own),
@@ -218,7 +220,7 @@ class Pki(pulumi.ComponentResource):
             )
         )
         names = member and str(member.cert_names)
-        hours = _hours(self._previous, _LEAF, name, self._settings.cert_days)
+        hours = _hours(self._previous.pki.certificate(name), _LEAF, name, self._settings.cert_days)
         certificate = tls.LocallySignedCert(
             name,
             ca_cert_pem=self._signer.certificate,
@@ -245,7 +247,7 @@ class Pki(pulumi.ComponentResource):
 
 
 def listener(
-    previous: LastUpdate, name: str, monitor: Monitor, parent: pulumi.Resource
+    previous: MonitorRecord, name: str, monitor: Monitor, parent: pulumi.Resource
 ) -> Sequence[pulumi.Output[str]]:
     """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
     child = pulumi.ResourceOptions(parent=parent)
@@ -257,7 +259,7 @@ def listener(
             common_name="etcd-monitor-ca", organization=_ORGANISATION
         ),
         allowed_uses=["cert_signing", "digital_signature"],
-        validity_period_hours=_hours(previous, _CA, f"{name}-ca", _MONITOR_CA_DAYS),
+        validity_period_hours=_hours(previous.ca, _CA, f"{name}-ca", _MONITOR_CA_DAYS),
         is_ca_certificate=True,
         set_subject_key_id=True,
         opts=child,
@@ -277,7 +279,7 @@ def listener(
         ca_private_key_pem=authority.private_key_pem,
         cert_request_pem=request.cert_request_pem,
         allowed_uses=["digital_signature", "server_auth"],
-        validity_period_hours=_hours(previous, _LEAF, name, _MONITOR_DAYS),
+        validity_period_hours=_hours(previous.certificate, _LEAF, name, _MONITOR_DAYS),
         early_renewal_hours=_MONITOR_RENEW_DAYS * _HOURS,
         set_subject_key_id=True,
         opts=child,
@@ -294,7 +296,7 @@ _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above
 _ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
 
 
-def _hours(previous: LastUpdate, kind: str, name: str, days: int) -> int:
+def _hours(before: CertificateRecord, kind: str, name: str, days: int) -> int:
     """The validity of a certificate: these days, and one hour more after every other postdating.
 
     The provider renews an expired certificate, but not one from a clock that was ahead, which nodes
@@ -303,13 +305,12 @@ def _hours(previous: LastUpdate, kind: str, name: str, days: int) -> int:
     So it does if a saved plan has left the names open, and the validity with them: the engine then
     demands the planned replacement, even if the names turn out to be the same.
     """
-    recorded = int(previous.outputs.get((kind, name), {}).get("validityPeriodHours") or 0)
+    recorded = before.hours
     if recorded // _HOURS != days:
         return days * _HOURS
-    pem = previous.text_output(kind, name, "certPem")
     plan = run.current().plan
     is_planned = plan and plan.may_change(kind, name, "validityPeriodHours")
-    if not (is_planned or is_postdated(pem, certificate_expiry.now().timestamp())):
+    if not (is_planned or is_postdated(before.pem, certificate_expiry.now().timestamp())):
         return recorded
     return days * _HOURS + (recorded == days * _HOURS)
 

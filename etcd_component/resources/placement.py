@@ -6,11 +6,11 @@ import pulumi
 from pulumi.runtime.resource import all_aliases, collapse_alias_to_urn
 
 from etcd_component.resources import sdk
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 
 def same_place(
-    previous: LastUpdate, kind: str, name: str, opts: pulumi.ResourceOptions | None
+    previous: StackRecord, kind: str, name: str, opts: pulumi.ResourceOptions | None
 ) -> pulumi.ResourceOptions:
     """`opts` with which a component is only registered if it continues the one in the state.
 

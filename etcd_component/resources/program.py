@@ -14,7 +14,6 @@ from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
 from etcd_component.resources.stack_settings import stack_setting
-from etcd_component.state import release_0_1
 
 
 def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration:
@@ -66,7 +65,7 @@ def run_stack() -> None:
     )
     outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
     previous = run.current().previous
-    if any(release_0_1.has_former_outputs(previous, each.name) for each in configuration.clusters):
+    if any(previous.cluster(each.name).has_former_outputs for each in configuration.clusters):
         outputs = deprecated.exports(outputs, pulumi.warn)
     for key, value in (outputs | (monitor.outputs if monitor else {})).items():
         pulumi.export(key, value)

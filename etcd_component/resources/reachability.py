@@ -20,15 +20,14 @@ from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.resources import sdk
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 _SECONDS = 1.0
 """Timeout of a connection."""
 
 
 def report(
-    previous: LastUpdate,
+    previous: ClusterRecord,
     cluster: Cluster,
     members: Mapping[str, remote.Command],
     finished: Sequence[pulumi.Resource],
@@ -59,7 +58,7 @@ def report(
         pulumi.Output.all(member.stdout, *done).apply(checked)
 
 
-def before_update(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """The cluster with the client ports that its members listen on until the update.
 
     It lacks members that an interrupted update may not have restarted yet, whose port the state
@@ -68,7 +67,7 @@ def before_update(previous: LastUpdate, cluster: Cluster) -> Cluster:
     instances = (
         replace(each, client_port=urlsplit(applied.client_url).port or each.client_port)
         for each in cluster.instances
-        if not (applied := applied_to(previous, each)).has_other_files
+        if not (applied := previous.of(each.name)).has_other_files
     )
     return replace(cluster, instances=tuple(instances))
 

@@ -14,7 +14,7 @@ from pulumi_command import remote
 
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
-from etcd_component.model.resource_names import Step
+from etcd_component.model.resource_names import RESTORE_STEPS, Step
 from etcd_component.plan import fencing, restore
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import root_certificate
@@ -22,13 +22,12 @@ from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.restore.sources import OWN
-from etcd_component.state.applied import RESTORE_STEPS
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def number(previous: LastUpdate, cluster: Cluster) -> int:
+def number(previous: ClusterRecord, cluster: Cluster) -> int:
     """The number of the last restore: wanted, begun or done; 0 without one.
 
     It is an option of all commands, so a restore runs them all again, and a later edit that deletes
@@ -36,11 +35,11 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     members run with their former data.
     """
     wanted = cluster.settings.restore
-    done = restore.done(previous, cluster)
-    begun = (applied_to(previous, each).restore.begun for each in cluster.instances)
+    done = previous.restored
+    begun = (previous.of(each.name).restore.begun for each in cluster.instances)
     # A destroy deletes the steps of a restore long before the claims, which have its number too.
-    is_destroying = previous.is_partly_destroyed(cluster.name)
-    claimed = cluster_record(previous, cluster.name).restoring if is_destroying else 0
+    is_destroying = Operation.DESTROY in previous.under_way
+    claimed = previous.restoring if is_destroying else 0
     return max(wanted.number if wanted else 0, *begun, claimed, done)
 
 
@@ -114,7 +113,7 @@ def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource])
         after = [steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)]
     elif wanted.survivor:
         source.append(("--source", OWN))
-        missed = fencing.returning(previous, cluster, restore.done(previous, cluster))
+        missed = fencing.returning(previous, cluster, previous.restored)
         secrets["missed_restore"] = any(each.name == wanted.survivor for each in missed)
     else:
         # An interrupted restore continues with its backup, although there may be a newer one.

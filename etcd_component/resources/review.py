@@ -43,9 +43,8 @@ from etcd_component.preview.drift_warnings import warnings
 from etcd_component.resources import run, sdk
 from etcd_component.resources.observation import Observed, observe
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import deployed
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 _ROLLING = frozenset(
     {Operation.RESTART, Operation.UPGRADE, Operation.DOWNGRADE, Operation.CA_ROTATION}
@@ -98,15 +97,16 @@ class UpdateReview:
         for warning in self.configuration.warnings:
             self._warn(warning)
         for cluster in self.configuration.clusters:
+            record = self._previous.cluster(cluster.name)
             for warning in (
-                *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
-                *cert_logins.warnings(self._previous, cluster),
-                *release_faults.warnings(self._previous, cluster),
-                *revocations.warnings(self._previous, cluster),
+                *adopted_settings.warnings(record, cluster, datetime.now(UTC)),
+                *cert_logins.warnings(record, cluster),
+                *release_faults.warnings(record, cluster),
+                *revocations.warnings(record, cluster),
                 *absent.warnings(cluster),
-                *left_behind.warnings(self._previous, cluster),
+                *left_behind.warnings(record, cluster),
                 *preferred_leaders.warnings(cluster),
-                *zones.warnings(self._previous, cluster, [*self._run.clusters.values()]),
+                *zones.warnings(record, cluster, [*self._run.clusters.values()]),
             ):
                 self._warn(warning)
         return self
@@ -114,7 +114,10 @@ class UpdateReview:
     def _complete_from_state(self) -> None:
         """Give the clusters their running version and their adoption, and tell the run of them."""
         clusters = tuple(
-            adoption.from_record(self._previous, _with_running_version(self._previous, cluster))
+            adoption.from_record(
+                self._previous.cluster(cluster.name),
+                _with_running_version(self._previous.cluster(cluster.name), cluster),
+            )
             for cluster in self.configuration.clusters
         )
         self._observed = Observed(replace(self.configuration, clusters=clusters))
@@ -150,16 +153,23 @@ class UpdateReview:
         for report in await asyncio.to_thread(observer.reports):
             cluster = clusters.get(report.cluster.name)
             # Members that are still to be adopted differ from the state in everything.
-            if not cluster or adoption.pending(self._previous, cluster):
+            if not cluster or adoption.pending(self._previous.cluster(cluster.name), cluster):
                 continue
             for text in dependents.warnings((row.name, row.facts) for row in report.rows):
                 self._warn(text)
             # Members that move were asked at their former addresses.
-            if not moves.unfinished(self._previous, cluster):
-                asked = [each.operation for each in requests.asked(self._previous, cluster)]
-                for text in warnings(report, planned_changes(self._previous, cluster), asked):
+            if not moves.unfinished(self._previous.cluster(cluster.name), cluster):
+                asked = [
+                    each.operation
+                    for each in requests.asked(self._previous.cluster(cluster.name), cluster)
+                ]
+                for text in warnings(
+                    report, planned_changes(self._previous.cluster(cluster.name), cluster), asked
+                ):
                     self._warn(text)
-                if remark := already_done.remark(self._previous, cluster, report):
+                if remark := already_done.remark(
+                    self._previous.cluster(cluster.name), cluster, report
+                ):
                     pulumi.info(self._words(remark))
                 line = self._run.invoked.line
                 remark = zones.handover(
@@ -184,12 +194,7 @@ class UpdateReview:
         recorded = {instance.cluster for instance in self._previous.instances.values()}
         return recorded - self._run.declared - self._run.reviewed
 
-    def _only(self, clusters: set[str]) -> LastUpdate:
-        instances = self._previous.instances.items()
-        kept = {name: each for name, each in instances if each.cluster in clusters}
-        return replace(self._previous, instances=kept)
-
-    def _concerned(self) -> LastUpdate:
+    def _concerned(self) -> StackRecord:
         """The last update, without the clusters that another call may declare.
 
         One whose port or data directory the configuration takes cannot be among those.
@@ -203,17 +208,22 @@ class UpdateReview:
         displaced = {
             name
             for name in self._undeclared()
-            if {*self._previous.peer_urls(name).values()} & {each.peer_url for each in own}
+            if {*self._previous.cluster(name).peer_urls.values()} & {each.peer_url for each in own}
             or directories
-            & {(each.address, each.data_dir) for each in self._previous.of_cluster(name)}
+            & {
+                (each.address, each.data_dir)
+                for each in self._previous.cluster(name).instances.values()
+            }
         }
-        return self._only(displaced | {cluster.name for cluster in self.configuration.clusters})
+        return self._previous.only(
+            displaced | {cluster.name for cluster in self.configuration.clusters}
+        )
 
     async def _warn_of_undeclared(self, _: object) -> Any:
         """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
         if await sdk.end_of_program() and (names := self._undeclared()):
             self._run.reviewed |= names
-            previous = self._only(names)
+            previous = self._previous.only(names)
             for sentence in removal_refusals(previous, ()) or removals.leaving(previous):
                 self._warn(str(sentence))
 
@@ -292,13 +302,13 @@ class UpdateReview:
         resumed = {
             cluster.name: cluster
             for cluster in self.configuration.clusters
-            if cluster_record(previous, cluster.name).under_way & _ROLLING
+            if previous.cluster(cluster.name).under_way & _ROLLING
         }
         return {
             name
             for report in (observer.reports() if observer and resumed else ())
             if (cluster := resumed.get(report.cluster.name))
-            for name in already_done.up_to_date(previous, cluster, report)
+            for name in already_done.up_to_date(previous.cluster(cluster.name), cluster, report)
         }
 
     def _advise_clients(self) -> None:
@@ -309,7 +319,8 @@ class UpdateReview:
         """
         now, is_preview = datetime.now(UTC), pulumi.runtime.is_dry_run()
         for cluster in self.configuration.clusters:
-            for notice in notices(self._previous, cluster, now, is_preview=is_preview):
+            record = self._previous.cluster(cluster.name)
+            for notice in notices(record, cluster, now, is_preview=is_preview):
                 (pulumi.warn if notice.need.interrupts else pulumi.info)(self._words(notice.text))
 
 
@@ -333,13 +344,13 @@ class Review(UpdateReview):
         return self.configuration
 
 
-def _with_running_version(previous: LastUpdate, cluster: Cluster) -> Cluster:
+def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """The cluster with the version that it runs, if it was loaded without one outside the program.
 
     Raises RunError for another minor version, against which its options were not validated.
     """
     settings = cluster.settings
-    kept = deployed.release(previous, cluster.name)
+    kept = previous.release
     if not settings.version_is_default or kept is None or kept.version == settings.version:
         return cluster
     if minor_of(kept.version) != settings.minor or not kept.checksums:

@@ -10,12 +10,12 @@ from dataclasses import dataclass
 import pulumi
 
 from etcd_component.advice.text import render
-from etcd_component.model import ROOT, Cluster, resource_names, resource_types
+from etcd_component.model import ROOT, Cluster, resource_names
 from etcd_component.plan import adoption
 from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
 from etcd_component.resources import generated, ordering
 from etcd_component.resources.commands import persisted_value
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class RootCredentials:
 
 
 def root_credentials(
-    previous: LastUpdate,
+    previous: ClusterRecord,
     cluster: Cluster,
     owner: pulumi.Output[str],
     opts: pulumi.ResourceOptions,
@@ -45,32 +45,31 @@ def root_credentials(
     number = settings.root_password_generation
     name = resource_names.root_password(cluster.name, number)
     protected = opts.merge(pulumi.ResourceOptions(protect=settings.safeguard))
-    begun = "" if previous.is_stashed(resource_names.record(cluster.name, "owner")) else owner
+    begun = "" if previous.owner else owner
     given = settings.root_password
-    recorded = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
-    if given and recorded not in (None, given) and adoption.is_undecided(previous, cluster):
+    recorded = previous.access.root_passwords.get(number)
+    if given and recorded and recorded != given and adoption.is_undecided(previous, cluster):
         # An update that the nodes refused has left a password that the running cluster never had.
-        current = persisted_value(previous, name, _record(given, owner), permanent=False, opts=opts)
+        current = persisted_value(name, _record(given, owner), permanent=False, opts=opts)
     elif given:
-        current = persisted_value(previous, name, _record(given, begun), opts=protected)
+        current = persisted_value(name, _record(given, begun), opts=protected)
     else:
         current = generated.stash(
-            previous, name, lambda random: _record(generated.password(random), begun), protected
+            name, lambda random: _record(generated.password(random), begun), protected
         )
     abandoned = resource_names.root_password(cluster.name, number + 1)
-    if previous.is_protected(resource_types.STASH, abandoned):
+    if number + 1 in previous.access.protected_generations:
         # A change was taken back. The next update deletes its password, once it is unprotected.
-        persisted_value(previous, abandoned, _record(""), opts=opts)
+        persisted_value(abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
         # If it is created only now, it is empty: root never had that password.
         before = persisted_value(
-            previous,
             resource_names.root_password(cluster.name, number - 1),
             _record(""),
             opts=opts,
         ).output
-    is_recorded = previous.is_stashed(name) or not pulumi.runtime.is_dry_run()
+    is_recorded = recorded is not None or not pulumi.runtime.is_dry_run()
     passwords = pulumi.Output.all(current.output, before, owner).apply(
         lambda known: _passwords(cluster, *known, is_recorded=is_recorded)
     )

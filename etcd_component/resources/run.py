@@ -21,14 +21,17 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.resources import sdk, sdk_check
 from etcd_component.state import reading, saved_plan
-from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.former_inputs import FormerInputs
+from etcd_component.state.records.stack import StackRecord
 
 
 @dataclass(slots=True)
 class Run:
     """The state before the run, and what the program has done so far."""
 
-    previous: LastUpdate = field(default_factory=LastUpdate)
+    previous: StackRecord = field(default_factory=StackRecord)
+    former_inputs: FormerInputs = field(default_factory=FormerInputs)
+    """For `steering` alone."""
     declared: set[str] = field(default_factory=set)
     """The names of the clusters whose constructor was called."""
     reviewed: set[str] = field(default_factory=set)
@@ -101,7 +104,7 @@ def reading_state() -> Iterator[None]:
         _current(state.result)
 
 
-def _current(read: Callable[[], LastUpdate]) -> Run:
+def _current(read: Callable[[], reading.Past]) -> Run:
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
@@ -109,7 +112,9 @@ def _current(read: Callable[[], LastUpdate]) -> Run:
         project = Path(pulumi.get_root_directory() or ".")
         invoked = invocation(project, _full_stack_name() if is_inline() else "")
         with sdk.as_run_error():
-            own[__name__] = Run(read(), invoked=invoked, plan=saved_plan.read(invoked.file("plan")))
+            own[__name__] = Run(
+                *read(), invoked=invoked, plan=saved_plan.read(invoked.file("plan"))
+            )
         sdk.omit_stack_traces()
         sdk.watch_end_of_program(own[__name__].finished)
         _interrupt_quietly(own[__name__])
@@ -125,7 +130,7 @@ def _full_stack_name() -> str:
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 
 
-def _read(*, inline: bool) -> LastUpdate:
+def _read(*, inline: bool) -> reading.Past:
     stack = _full_stack_name()
     may_export = not inline or "PULUMI_BACKEND_URL" in os.environ
     try:
@@ -134,7 +139,7 @@ def _read(*, inline: bool) -> LastUpdate:
         # The engine's function is internal, so a later Pulumi may lack it, or answer otherwise.
         if not inline:
             with suppress(ReportedError, OSError):
-                return parse(reading.export(stack, secrets=True))
+                return reading.read_export(stack)
         if isinstance(error, pulumi.RunError):
             raise
         raise sdk.unsupported_engine(f"hides the clusters in the state of {stack}") from None

@@ -1,9 +1,8 @@
-"""The clusters and the monitor of any program, rebuilt from the resources in its state.
+"""The clusters and the monitor of any program, rebuilt as models from its records.
 
 Not from the stack's outputs: a program need not export any, and a failed update drops them.
 """
 
-import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, cast
@@ -17,11 +16,10 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
-from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.values.parsing import as_number, captured
-from etcd_component.state import deployed, given
-from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.record import cluster_record
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.values import revealed
 
 
@@ -43,103 +41,67 @@ def exports(exported: Mapping[str, Any]) -> Mapping[str, Any]:
     return next(filter(None, roots), {})
 
 
-def passwords(state: LastUpdate, name: str) -> dict[str, str]:
-    """Those that a Command has set, by user. Root's is followed by its former one."""
-    logins = map(json.loads, reversed(state.stdin(name).splitlines()))
-    return {login["name"]: login["password"] for login in logins}
-
-
-def root_passwords(state: LastUpdate, cluster: str) -> tuple[str, ...]:
-    """Those in the Stashes, which a destroy deletes after the nodes; the newest first."""
-    first = resource_names.root_password(cluster, 1)
-    names = [name for name in state.names(resource_types.STASH) if name.startswith(first)]
-    names.sort(key=lambda name: as_number(name.rpartition("-")[2]), reverse=True)
-    records = (state.output(resource_types.STASH, name, "output") for name in names)
-    found = (each.get("password") for each in records if isinstance(each, dict))
-    return tuple(filter(None, found))
-
-
-def identity(state: LastUpdate, name: str) -> tuple[str, str]:
-    """PEM of a certificate and of its key, of which an update may leave two; or both empty."""
-    needed = state.exported.get((resource_types.CERTIFICATE, name), {}).get("dependencies")
-    for each in map(resource_names.of_urn, needed or ()):
-        key = state.output(resource_types.PRIVATE_KEY, each, "privateKeyPem")
-        if key and each.startswith(name):
-            return state.output(resource_types.CERTIFICATE, name, "certPem"), key
-    return "", ""
-
-
-def trusted(state: LastUpdate, cluster: model.Cluster) -> str:
-    """PEM of the CAs that its members trust; their bundles differ during a rotation."""
-    names = (resource_names.of_step(instance.name, "tls") for instance in cluster.instances)
-    return "".join(dict.fromkeys(sections(state.stdin(name))["ca.crt"] for name in names))
-
-
 def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
     """The monitor; None if none is installed."""
-    state, name = parse(exported, resource_types.MONITOR), resource_names.MONITOR
-    url = state.output(resource_types.MONITOR, name, "url")
-    for command in state.commands.values():
-        if url and command.login and resource_names.owner_of(command.name, "serve"):
-            ca = state.output(resource_types.CA_CERTIFICATE, f"{name}-ca", "certPem")
-            password = state.output(resource_types.STASH, f"{name}-password", "output")
-            return DeployedMonitor(command.login, url, ca or "", password or "")
+    record = from_export(exported, resource_types.MONITOR).monitor
+    for machine in record.machines.values():
+        if record.url and machine.serving_login:
+            return DeployedMonitor(
+                machine.serving_login, record.url, record.ca.pem, record.password
+            )
     return None
 
 
-def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
+def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[model.Cluster]:
     """The clusters with their members, by name.
 
     Of the settings they have version, installation, timing, quota, clients, and targets and key of
-    backups.
+    backups. `outputs` are the stack's `exports`.
     """
-    previous = parse(exported, resource_types.CLUSTER)
-    for name in sorted({instance.cluster for instance in previous.instances.values()}):
+    for name, record in previous.clusters.items():
         configs = {
             member: yaml.safe_load(text)
-            for member in previous.present(name)
-            if (text := previous.files(member, "config").get("etcd.yaml"))
+            for member in record.present
+            if (text := record.of(member).etcd_config)
         }
-        if configs and (release := deployed.release(previous, name)):
+        if configs and (release := record.release):
             first, config = next(iter(configs.items()))
+            binary = record.of(first).binary
             settings = model.Settings(
                 release.version,
                 archive_url="",
-                install=cast("Install", previous.result(first, "binary").method),
+                install=cast("Install", binary.method if binary else ""),
                 election_timeout=int(config["election-timeout"]),
                 heartbeat_interval=int(config["heartbeat-interval"]),
                 quota_bytes=int(config["quota-backend-bytes"]),
-                clients=tuple(_clients(previous, name, exports(exported))),
-                backup=_backup(previous, name),
+                clients=tuple(_clients(record, outputs)),
+                backup=_backup(record),
             )
-            instances = (_instance(previous, *each) for each in configs.items())
-            yield model.Cluster(
-                name, tuple(instances), settings, cluster_record(previous, name).terms
-            )
+            instances = (_instance(record, *each) for each in configs.items())
+            yield model.Cluster(name, tuple(instances), settings, record.terms)
 
 
-def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> model.Instance:
-    recorded, command = previous.instances[name], previous.step(name, "config")
-    login = command.login if command else None
-    assert login, "the state was exported with its secrets"
-    units = "".join(previous.files(name, "exporter").values())
+def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> model.Instance:
+    recorded = record.of(name)
+    assert recorded.login, "the state was exported with its secrets"
+    units = "".join((recorded.exporter or {}).values())
     return model.Instance(
         recorded.cluster,
         recorded.seq,
-        model.Node(recorded.address, login),
-        learner=previous.result(name, "member").learner,
+        model.Node(recorded.address, recorded.login),
+        learner=recorded.is_learner,
         data_dir=recorded.data_dir,
         client_port=urlsplit(config["advertise-client-urls"]).port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
         exporter_port=as_number(captured(r"^ListenStream=.*:(\d+)$", units)),
-        zone=given.zones(previous, recorded.cluster).by_instance.get(name),
+        zone=record.zones.by_instance.get(name),
     )
 
 
-def _backup(state: LastUpdate, cluster: str) -> model.Backup | None:
-    if not (settings := given.backup(state, cluster)):
+def _backup(record: ClusterRecord) -> model.Backup | None:
+    if not (settings := record.installed_backup):
         return None
-    key = state.output(resource_types.CLUSTER, cluster, "backup_key")
+    key = record.backup_key
     targets = (
         model.BackupTarget(name, values["kind"], {}, values)
         for name, values in settings["targets"].items()
@@ -147,13 +109,12 @@ def _backup(state: LastUpdate, cluster: str) -> model.Backup | None:
     return model.Backup(targets=tuple(targets), key=model.AgeKey(*key) if key else None)
 
 
-def _clients(state: LastUpdate, cluster: str, outputs: Any) -> Iterator[model.Client]:
-    desired = state.output(resource_types.CLUSTER, cluster, "desired") or {}
-    users = passwords(state, resource_names.declared_access(cluster))
+def _clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
+    cluster, desired, users = record.name, record.declared, record.access.applied_passwords
     for name, permissions in sorted(desired.get("roles", {}).items()):
         by_certificate = name not in users and name + CERT_SUFFIX in desired["users"]
         has_user = by_certificate or name in users
-        if has_user and all(identity(state, resource_names.client(cluster, name))):
+        if has_user and all(record.pki.certificate(resource_names.client(cluster, name)).identity):
             permission = model.Permission(*permissions[0]) if permissions else NO_KEYS
             kind = desired.get("clients", {}).get(name)
             kind = kind or _kind_in_0_2(outputs, cluster, name, permission)

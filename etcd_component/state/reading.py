@@ -17,8 +17,11 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend, formats
+from etcd_component.state import backend, formats, former_inputs
+from etcd_component.state.decoding.stack import stack_record
+from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
@@ -27,6 +30,7 @@ _OPTIONS: Final = ("protect", "retainOnDelete", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
 
+Past = tuple[StackRecord, FormerInputs]
 _Resources = Sequence[dict[str, Any]]
 
 
@@ -40,7 +44,7 @@ def read(
     *,
     may_export: bool,
     verify: bool = False,
-) -> LastUpdate:
+) -> Past:
     """The last update of a stack, given by its full name. Raises UnknownFormat.
 
     `ask_engine` returns the type and the outputs of each resource of a stack, by URN. With
@@ -58,7 +62,16 @@ def read(
     same = _of_same_stack(resources, exported.result())
     _add_options(resources, same)
     _link_keys(resources)
-    return replace(parse({"deployment": {"resources": resources}}), order=tuple(same))
+    return _past(replace(parse({"deployment": {"resources": resources}}), order=tuple(same)))
+
+
+def read_export(stack: str) -> Past:
+    """The same without the engine. Raises ReportedError and OSError."""
+    return _past(parse(export(stack, secrets=True)))
+
+
+def _past(state: LastUpdate) -> Past:
+    return stack_record(state), former_inputs.read(state)
 
 
 def export(stack: str, *, secrets: bool) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from etcd_component.model import Cluster, resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import results
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,27 +21,28 @@ class RunResults:
     """Instance and result of each switch to restored data, also in earlier updates."""
 
 
-def read(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | None]) -> RunResults:
+def read(
+    previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | None]
+) -> RunResults:
     """`outputs` are those of the cluster's Commands after the update, by logical name."""
 
-    def new(step: Step) -> dict[str, Result]:
+    def new(name: str, step: Step, former: Result) -> Result | None:
         # A Command that failed or did not run has the result of an earlier update.
-        return {
-            each.name: result
-            for each in cluster.instances
-            if (
-                result := results.decode(outputs.get(resource_names.of_step(each.name, step)) or "")
-            )
-            and result != previous.result(each.name, step)
-        }
+        result = results.decode(outputs.get(resource_names.of_step(name, step)) or "")
+        return None if result == former else result
 
-    steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
-    switches = {step: new(step) for step in steps}
-    restores = (
-        (each.name, result)
-        for each in cluster.present
-        for step, by_instance in switches.items()
-        for result in (by_instance.get(each.name), previous.result(each.name, step))
-        if result
-    )
-    return RunResults(new("member"), new("rollout"), tuple(restores))
+    joins, rollouts = {}, {}
+    restores: list[tuple[str, Result]] = []
+    for instance in cluster.instances:
+        name, former = instance.name, previous.of(instance.name).reports
+        if join := new(name, "member", former.join):
+            joins[name] = join
+        if rollout := new(name, "rollout", former.rollout):
+            rollouts[name] = rollout
+        if instance in cluster.present:
+            switch = new(name, "restore-switch", former.switch)
+            reset = new(name, "restore-reset", former.reset)
+            restores += (
+                (name, each) for each in (switch, former.switch, reset, former.reset) if each
+            )
+    return RunResults(joins, rollouts, tuple(restores))

@@ -69,3 +69,12 @@ def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:
         host_key=connection.get("hostKey"),
         bastion=_login(proxy, sudo=False) if proxy else None,
     )
+
+
+def json_object(text: str) -> Mapping[str, Any]:
+    """The object in a JSON text; empty for any other text."""
+    try:
+        value = json.loads(text)
+    except ValueError:
+        return {}
+    return value if isinstance(value, dict) else {}

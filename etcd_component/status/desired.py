@@ -4,14 +4,12 @@ Not from the inventory: an edit that was not applied yet is no drift, and a prev
 expected files are the texts that were sent to the nodes.
 """
 
-import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names, resource_types
-from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.render import desired_state
@@ -20,19 +18,10 @@ from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.protocol.facts import FormerMember
 from etcd_component.shared.space.defrag import rule_in
 from etcd_component.ssh import Login
-from etcd_component.state import (
-    adopted_settings,
-    adoption,
-    client_certificates,
-    given,
-    left_behind,
-    machines,
-)
-from etcd_component.state.applied import Applied
-from etcd_component.state.clusters import identity, root_passwords
-from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.record import cluster_record
-from etcd_component.state.release_0_1 import has_former_outputs
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import Declared, InstanceRecord
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
 
@@ -137,75 +126,86 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     Outputs of the stack are not used: Pulumi drops them when an update fails, which is when people
     ask. Those of components stay.
     """
-    previous = parse({"deployment": state}, resource_types.CLUSTER)
+    previous = from_export({"deployment": state}, resource_types.CLUSTER)
     formed = {cluster.name: cluster for cluster in formed_clusters(previous)}
     clusters = tuple(
-        _partly_adopted(previous, name) or formed.get(name) or _unformed(previous, name)
-        for name in sorted(previous.names(resource_types.CLUSTER))
+        _partly_adopted(record) or formed.get(name) or _unformed(record)
+        for name, record in previous.clusters.items()
     )
     if not clusters:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
     is_shared = len(clusters) > 1
     return tuple(
-        replace(each, terms=cluster_record(previous, each.name).terms, shares_stack=is_shared)
+        replace(each, terms=previous.cluster(each.name).terms, shares_stack=is_shared)
         for each in clusters
     )
 
 
-def _desired(
-    previous: LastUpdate, name: str, kind: str = resource_types.INSTANCE
-) -> Mapping[str, Any]:
-    """The `desired` output of a component; empty if it has none. Raises ReportedError."""
-    document: Mapping[str, Any] = previous.output(kind, name, "desired") or {}
-    if document and document.get("schema") != desired_state.SCHEMA:
+def _require_schema(name: str, schema: object) -> None:
+    if schema != desired_state.SCHEMA:
         raise ReportedError(
             f"the state of {name} was written by another version of this program; run `pulumi up`"
         )
-    return document
 
 
-def _instances(previous: LastUpdate, cluster: str, *, lost: bool = False) -> list[str]:
+def _declared(instance: InstanceRecord) -> Declared:
+    """What the last update wanted for it. Raises ReportedError."""
+    if instance.declared is None:
+        raise ReportedError(
+            f"the state of {instance.name} is incomplete: an update was interrupted, or another"
+            " version of this program wrote it; run `pulumi up`"
+        )
+    _require_schema(instance.name, instance.declared.schema)
+    return instance.declared
+
+
+def _instances(record: ClusterRecord, *, lost: bool = False) -> list[InstanceRecord]:
     """The instances of a cluster that are marked lost, or the others, ordered by number."""
-    return [
-        name
-        for name, applied in cluster_record(previous, cluster).applied.items()
-        if applied.is_removed_as_lost is lost and _desired(previous, name)
-    ]
+    instances = record.instances.values()
+    return [each for each in instances if each.is_removed_as_lost is lost and each.declared]
 
 
-def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
+def _situation(record: ClusterRecord) -> Situation:
+    """During an adoption or a migration, the advice for a half-done destroy does not apply."""
+    if record.adoption.is_pending or record.is_migrating:
+        return replace(record.situation, under_way=record.under_way - {Operation.DESTROY})
+    return record.situation
+
+
+def formed_clusters(previous: StackRecord) -> Iterator[DesiredCluster]:
     """The clusters whose members can be queried. Raises ReportedError."""
-    for name in sorted({instance.cluster for instance in previous.instances.values()}):
-        if cluster := _formed(previous, name):
+    for record in previous.clusters.values():
+        if cluster := _formed(record):
             yield cluster
 
 
-def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
-    record = cluster_record(previous, cluster)
+def _formed(record: ClusterRecord) -> DesiredCluster | None:
     configured = [
-        _desired_member(previous, name)["name"]
-        for name, applied in record.applied.items()
-        if applied.config is not None and not applied.is_removed_as_lost
+        each
+        for each in record.instances.values()
+        if each.config is not None and not each.is_removed_as_lost
     ]
     # A destroy deletes the steps that hold files and logins while the members still serve.
-    is_destroying = Operation.DESTROY in record.under_way
-    names = _instances(previous, cluster) if is_destroying else configured
-    members = tuple(_member(previous, name) for name in names)
-    passwords = _passwords(next(filter(None, (record.of(name).root_logins for name in names)), ""))
+    is_destroying = Operation.DESTROY in _situation(record).under_way
+    instances = _instances(record) if is_destroying else configured
+    members = tuple(_member(record, each) for each in instances)
+    passwords = next((each.root_passwords for each in instances if each.root_passwords), ())
     # During a CA rotation the bundles differ.
     ca = "".join(dict.fromkeys(member.files.ca for member in members if member.files))
     if is_destroying:
-        passwords = passwords or root_passwords(previous, cluster)
-        ca = ca or previous.text_output(resource_types.PKI, cluster, "bundle")
-    certificate, key = identity(previous, resource_names.admin_certificate(cluster))
+        newest_first = sorted(record.access.root_passwords.items(), reverse=True)
+        passwords = passwords or tuple(password for _, password in newest_first if password)
+        ca = ca or record.pki.bundle
+    admin = record.pki.certificate(resource_names.admin_certificate(record.name))
+    certificate, key = admin.identity
     if not (members and key and certificate and ca and (passwords or is_destroying)):
         return None
-    lost = _instances(previous, cluster, lost=True) if record.restored or record.restoring else ()
-    remembered = left_behind.recorded(previous, cluster)
-    adopted = adoption.recorded(previous, cluster)
-    document = _desired(previous, cluster, resource_types.CLUSTER)
+    lost = _instances(record, lost=True) if record.restored or record.restoring else ()
+    adopted, document = record.adoption.found, record.declared
+    if document:
+        _require_schema(record.name, document.get("schema"))
     return DesiredCluster(
-        cluster,
+        record.name,
         members,
         ca,
         certificate,
@@ -214,55 +214,50 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
         access.declared(document),
         client_kinds=frozenset(document.get("clients", {}).values()),
         restoring=record.restoring,
-        former_outputs=has_former_outputs(previous, cluster),
+        former_outputs=record.has_former_outputs,
         left_behind=(
-            *(FormerMember(name, _desired(previous, name)["client_url"]) for name in lost),
-            *(FormerMember(each.name, each.client_url) for each in remembered),
+            *(FormerMember(each.name, _declared(each).client_url) for each in lost),
+            *(FormerMember(each.name, each.client_url) for each in record.left_behind),
         ),
-        adopting=adoption.is_pending(previous, cluster),
-        is_auth_off=adopted_settings.is_auth_off(previous, cluster),
-        situation=record.situation,
-        zones=given.zones(previous, cluster),
+        adopting=record.adoption.is_pending,
+        is_auth_off=record.adoption.is_auth_off,
+        situation=_situation(record),
+        zones=record.zones,
         serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
-        or any(each.has_pigsty_paths for each in record.applied.values()),
+        or any(each.has_pigsty_paths for each in record.instances.values()),
     )
 
 
-def _passwords(logins: str) -> tuple[str, ...]:
-    return tuple(str(json.loads(login)["password"]) for login in logins.splitlines())
-
-
-def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
+def _unformed(record: ClusterRecord) -> DesiredCluster:
     """A cluster that no update has completed, with what is missing."""
-    names = _instances(previous, name)
-    members = tuple(_member(previous, each) for each in names)
-    record = cluster_record(previous, name)
-    missing = tuple((each, text) for each in names if (text := _missing(record.of(each))))
+    instances = _instances(record)
+    members = tuple(_member(record, each) for each in instances)
+    missing = tuple((each.name, text) for each in instances if (text := _missing(each)))
     missing = missing or (("", "it has no client certificate yet"),)
-    logins = next(filter(None, (record.of(each).logins_before_join for each in names)), "")
+    passwords = next((each.early_passwords for each in instances if each.early_passwords), ())
     return DesiredCluster(
-        name,
+        record.name,
         members,
         "",
         "",
         "",
-        _passwords(logins),
+        passwords,
         missing=missing,
-        situation=record.situation,
+        situation=_situation(record),
         adopting=Operation.ADOPTION in record.under_way,
     )
 
 
-def _partly_adopted(previous: LastUpdate, name: str) -> DesiredCluster | None:
+def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
     """A cluster with members that may run as before, and reject this stack's certificates."""
-    waiting = sorted({*adoption.returning(previous, name)} - previous.members(name))
+    waiting = sorted({*record.adoption.returning} - record.members)
     if not waiting:
         return None
     missing = tuple((each, "it is not taken over yet") for each in waiting)
-    return replace(_unformed(previous, name), missing=missing, adopting=True)
+    return replace(_unformed(record), missing=missing, adopting=True)
 
 
-def _missing(applied: Applied) -> str:
+def _missing(applied: InstanceRecord) -> str:
     """The first thing that an instance lacks, in the order of an update; empty if nothing."""
     if applied.claim is None:
         return "its node is not claimed yet"
@@ -273,53 +268,47 @@ def _missing(applied: Applied) -> str:
     return "" if applied.has_tried_to_join else "it has not joined yet"
 
 
-def _desired_member(previous: LastUpdate, name: str) -> Mapping[str, Any]:
-    document = _desired(previous, name)
-    if not document:
-        raise ReportedError(
-            f"the state of {name} is incomplete: an update was interrupted, or another version of"
-            " this program wrote it; run `pulumi up`"
-        )
-    return document
-
-
-def _member(previous: LastUpdate, name: str) -> DesiredMember:
-    document = _desired(previous, name)
-    applied = cluster_record(previous, document["cluster"]).of(name)
+def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
+    declared = _declared(applied)
     is_rejoining = applied.claim and applied.claim.counters.rejoin > applied.joined_with.rejoin
     is_moving = applied.move.count != applied.move.announced
-    return replace(
-        from_json(DesiredMember, document),
-        files=_files(previous, document),
-        login=applied.login or machines.claimed_with(previous, name),
+    return DesiredMember(
+        applied.name,
+        declared.client_url,
+        declared.peer_url,
+        declared.version,
+        declared.learner,
+        files=_files(record, applied),
+        data_dir=declared.data_dir,
+        login=applied.login or applied.claimed_with,
         is_installed=applied.claim is not None,
         is_changing=bool(applied.rollout is None or is_rejoining or is_moving),
         is_adopted=applied.knows_adoption_finished,
     )
 
 
-def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
-    applied = cluster_record(previous, document["cluster"]).of(document["name"])
+def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
+    declared = _declared(applied)
     config, pki = applied.config, applied.pki
     if not (applied.claim and pki and config and applied.login):
         return None
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
-    has_agent = document["program"] == applied.claim.agent
-    labels = client_certificates.revocations(previous, document["cluster"]).labels
+    has_agent = declared.program == applied.claim.agent
+    labels = record.pki.revocations.labels
     return Files(
         applied.login,
-        document["program"],
-        document["owner"],
-        document["data_dir"],
+        declared.program,
+        declared.owner,
+        declared.data_dir,
         config["etcd.yaml"],
         unit,
         pki["ca.crt"],
         pki.get("server.crt") or applied.kept_certificate,
         pki.get("revoked.crl", "").strip(),
         has_agent and applied.is_rolled_out,
-        int(document["repair"]),
+        int(declared.repair),
         tuple((applied.exporter or {}).values()),
-        int(document["rejoin"]),
+        int(declared.rejoin),
         is_kept="server.crt" not in pki,
         defrag=rule_in(applied.defrag_settings),
         missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),

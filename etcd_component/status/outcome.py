@@ -5,15 +5,16 @@ from collections.abc import Iterable, Iterator, Mapping
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, ca_renewal, restore
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 _Results = Mapping[str, Result]
 """The results of one step, by instance."""
 
 
-def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | None]) -> str:
+def done(previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | None]) -> str:
     """One paragraph about a cluster; empty if no member was changed.
 
     `outputs` are those of its Commands after the update, by logical name.
@@ -28,20 +29,20 @@ def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | Non
     if not parts:
         return ""
     declared = {instance.name for instance in cluster.instances}
-    gone = [each.name for each in previous.installed(cluster.name) if each.name not in declared]
+    gone = [each.name for each in previous.installed if each.name not in declared]
     if gone:
         parts.append(f"{join_words(gone)} {'leave' if gone[1:] else 'leaves'} at the end")
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."
 
 
-def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: _Results) -> Iterator[str]:
+def _new_ca(previous: ClusterRecord, cluster: Cluster, rollouts: _Results) -> Iterator[str]:
     is_rolled_out = all(each.lost or each.name in rollouts for each in cluster.instances)
     if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
         yield "all members run with a valid CA"
 
 
 def _restored(
-    previous: LastUpdate, cluster: Cluster, switches: Iterable[tuple[str, Result]]
+    previous: ClusterRecord, cluster: Cluster, switches: Iterable[tuple[str, Result]]
 ) -> Iterator[str]:
     """What the pending restore has done, in this update and in interrupted ones."""
     if not (wanted := restore.pending(previous, cluster)):
@@ -55,10 +56,10 @@ def _restored(
 
 
 def _joined(
-    previous: LastUpdate, cluster: Cluster, members: _Results, rollouts: _Results
+    previous: ClusterRecord, cluster: Cluster, members: _Results, rollouts: _Results
 ) -> Iterator[str]:
     if adoption.pending(previous, cluster):
-        if adopted := [name for name in members if name not in previous.members(cluster.name)]:
+        if adopted := [name for name in members if name not in previous.members]:
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
         return
     joined = [name for name, result in members.items() if result.member == "joined"]
@@ -68,9 +69,9 @@ def _joined(
         for name, result in members.items()
         if result.member == "running" or (result.member == "waiting" and name in rollouts)
     ]
-    if founded and previous.is_partly_destroyed(cluster.name):
+    if founded and Operation.DESTROY in previous.under_way:
         yield f"an unfinished destroy was taken back for {join_words(founded)}"
-    elif founded and not previous.is_formed(cluster.name):
+    elif founded and not previous.is_formed:
         yield f"{join_words(founded)} formed a new cluster"
     if joined:
         yield f"{join_words(joined)} joined"

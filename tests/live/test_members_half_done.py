@@ -9,10 +9,10 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.state import last_update
-from etcd_component.state.record import cluster_record
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.test_status import read_status
+from tests.unit.exported import record_of
 
 pytestmark = pytest.mark.feature("members")
 
@@ -50,7 +50,7 @@ def assert_up_fails(stack, reason, *options):
 def under_way(stack):
     """By the state alone: the status also asks the nodes."""
     state = last_update.parse(json.loads(stack.pulumi("stack", "export").text))
-    return {each.value for each in cluster_record(state, "etcd").under_way}
+    return {each.value for each in record_of(state).under_way}
 
 
 @pytest.mark.core

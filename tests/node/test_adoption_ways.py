@@ -24,6 +24,7 @@ from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.node.members import eventually
 from tests.node.test_adoption import losing_no_write
 from tests.node.test_inspect import NEW, inspect, planned
+from tests.unit.exported import record_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 
@@ -261,7 +262,7 @@ def test_a_forced_member_and_a_certificate_that_cannot_be_kept(nodes, inspector)
     inventory = yaml.safe_load(done.stdout)
     inventory["etcd"]["vars"]["etcd_ca_key"] = former.ca_key
     plan = planned(nodes, inventory)
-    assert [*inspected(NEW, plan.clusters[0], plan.checksums).waiting] == ["etcd-1"]
+    assert [*inspected(record_of(NEW), plan.clusters[0], plan.checksums).waiting] == ["etcd-1"]
 
 
 def fill(former) -> None:

@@ -19,6 +19,7 @@ from etcd_component.plan.adoption_changes import changes
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.state import last_update
+from tests.unit.exported import record_of, stack_of
 
 pytestmark = pytest.mark.feature("adoption")
 
@@ -46,7 +47,9 @@ def inspect(lab: Lab, directory: Path, *words: str) -> subprocess.CompletedProce
 
 
 def planned(lab: Lab, inventory: dict):
-    return load({"inventory": inventory}.get, {"ETCD_SITE": str(lab.site_file)}, previous=NEW)
+    return load(
+        {"inventory": inventory}.get, {"ETCD_SITE": str(lab.site_file)}, previous=stack_of(NEW)
+    )
 
 
 def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab, tmp_path: Path):
@@ -56,7 +59,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
 
     numbered = {host: {"etcd_seq": seq} for seq, host in enumerate(hosts, 1)}
     (new,) = planned(nodes, {"etcd": {"hosts": numbered}}).clusters
-    assert f"`etcd-cluster inspect {' '.join(hosts)}`" in running_etcd.warning(NEW, new)
+    assert f"`etcd-cluster inspect {' '.join(hosts)}`" in running_etcd.warning(record_of(NEW), new)
     line, agent = command_line.loaded(["preflight", "--name", "etcd-1", "--data", "/data/etcd"])
     refusal = client.run_once(new.instances[0].node.login, line, agent, 60)[2]
     assert "no changes were made:\n  - etcd already runs here (etcd.service)" in refusal
@@ -65,7 +68,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     assert (done.returncode, done.stderr) == (0, "\nNothing stands in the way of an adoption.\n")
     assert "#   pg-main:\n" in done.stdout
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    adopted = inspected(NEW, plan.clusters[0], plan.checksums)
+    adopted = inspected(record_of(NEW), plan.clusters[0], plan.checksums)
     cluster, settings = adopted.cluster, adopted.cluster.settings
     assert (settings.adopt, settings.root_password) == (former.cluster_id, foreign.PASSWORD)
     assert [(role.name, role.permissions[0].key) for role in settings.roles] == [
@@ -100,7 +103,7 @@ def test_an_environment_file_behind_a_shell_and_logins_by_certificate(nodes: Lab
     done = inspect(nodes, tmp_path, former.address(1))
     assert done.returncode == 0
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    cluster = inspected(NEW, plan.clusters[0], plan.checksums).cluster
+    cluster = inspected(record_of(NEW), plan.clusters[0], plan.checksums).cluster
     assert (cluster.settings.version, cluster.settings.auth) == ("3.5.35", False)
     assert cluster.instances[0].cert_names == ("node10",)
 

@@ -13,6 +13,7 @@ import pytest
 from etcd_component.cli import destroy
 from etcd_component.model.resource_types import COMMAND
 from etcd_component.observe import logins
+from etcd_component.state import editing
 from tests.scripts.conftest import Project
 
 SCRIPT = (
@@ -23,6 +24,10 @@ SCRIPT = (
 )
 TYPES = "etcd-component:index:Cluster$etcd-component:index:Instance$command:remote:Command"
 URN = f"urn:pulumi:three::etcd::{TYPES}::"
+
+
+def uninstalls(resources):
+    return editing.uninstalls({"resources": resources})
 
 
 def command(name: str, host: str = "10.9.9.9", port: int = 22, **more: Any) -> dict[str, Any]:
@@ -63,7 +68,9 @@ def serve(listener: socket.socket, banner: bytes) -> int:
 def test_a_node_without_a_working_login_is_unreachable(monkeypatch, listener, banner):
     monkeypatch.setattr(logins, "SECONDS", 1)
     port = serve(listener, banner) if banner else listener.getsockname()[1]
-    assert destroy.unreachable([command("etcd-2-node", "127.0.0.1", port)]).keys() == {"etcd-2"}
+    assert destroy.unreachable(uninstalls([command("etcd-2-node", "127.0.0.1", port)])).keys() == {
+        "etcd-2"
+    }
 
 
 @pytest.mark.parametrize("has_ssh", [True, False])
@@ -72,7 +79,7 @@ def test_a_closed_port_is_unreachable(monkeypatch, listener, tmp_path, has_ssh):
     listener.close()
     if not has_ssh:
         monkeypatch.setenv("PATH", str(tmp_path))
-    assert destroy.unreachable([command("etcd-2-node", "127.0.0.1", port)])
+    assert destroy.unreachable(uninstalls([command("etcd-2-node", "127.0.0.1", port)]))
 
 
 def test_nodes_behind_one_address_are_distinguished_by_port(monkeypatch):
@@ -83,15 +90,15 @@ def test_nodes_behind_one_address_are_distinguished_by_port(monkeypatch):
         for port in reasons
         for step in ("node", "guard")
     ]
-    assert destroy.unreachable(commands) == {"etcd-1": ("10.9.9.9", "no answer")}
+    assert destroy.unreachable(uninstalls(commands)) == {"etcd-1": ("10.9.9.9", "no answer")}
 
 
 def test_only_deletions_that_run_on_a_machine_count():
     without = command("etcd-2-config")
     del without["inputs"]["delete"]
     idle = [command("a", deletedWith="bootstrap"), command("b", retainOnDelete=True), without]
-    assert not any(map(destroy._uninstalls, idle))
-    assert destroy._uninstalls(command("etcd-2-node"))
+    assert not uninstalls(idle)
+    assert uninstalls([command("etcd-2-node")])
 
 
 def add_commands(project: Project, *commands: dict[str, Any]) -> None:
@@ -118,10 +125,10 @@ def test_uninstalls_are_skipped_in_the_state_and_restored_later(
         monkeypatch.setenv(name, value)
     monkeypatch.chdir(project.directory)
     add_commands(project, command("etcd-1-node"), command("etcd-2-node"))
-    destroy.skip_uninstalls("three", {URN + "etcd-2-node"})
+    editing.skip_uninstalls("three", {URN + "etcd-2-node"})
     assert has_delete_command(project) == {"etcd-1-node": True, "etcd-2-node": False}
     # The next run corrects the state that a killed run has left.
-    destroy.skip_uninstalls("three", {URN + "etcd-1-node"})
+    editing.skip_uninstalls("three", {URN + "etcd-1-node"})
     assert has_delete_command(project) == {"etcd-1-node": False, "etcd-2-node": True}
-    destroy.skip_uninstalls("three", set())
+    editing.skip_uninstalls("three", set())
     assert has_delete_command(project) == {"etcd-1-node": True, "etcd-2-node": True}

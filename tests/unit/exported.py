@@ -16,7 +16,9 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import last_update
+from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import UNAVAILABLE
 from tests.unit.recording import Recording, Registered, serial
 
 _SECRET_KEY = "4dabf18193072939515e22adb298388d"
@@ -64,6 +66,16 @@ def state_after(
             stdout=stdout,
         )
     return last_update.parse(export(recording, without=without, stdout=stdout))
+
+
+def stack_of(state):
+    """The record that the program builds of a parsed state; None stands for no state."""
+    return stack_record(state) if state else UNAVAILABLE
+
+
+def record_of(state):
+    """That of its cluster `etcd`."""
+    return stack_of(state).cluster("etcd")
 
 
 def with_client_certificates(state, number=None):

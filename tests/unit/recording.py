@@ -27,8 +27,10 @@ from etcd_component.model import Monitor as MonitorModel
 from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.resources import generated, ordering
 from etcd_component.resources.run import Run
-from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
+from etcd_component.state import former_inputs
+from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import UNAVAILABLE
 from etcd_component.testing import EtcdMocks
 
 # A failed run leaves futures that are never awaited, and each would print a traceback at exit.
@@ -235,13 +237,18 @@ def _name(urn: str) -> str:
     return urn.rpartition("::")[2]
 
 
+def run_after(state):
+    """A run that has read this parsed state; None stands for no state."""
+    return Run(stack_record(state), former_inputs.read(state)) if state else Run(UNAVAILABLE)
+
+
 def record(
     *models: Cluster,
     preview: bool = False,
     state: State = MappingProxyType({}),
     monitor: MonitorModel | None = None,
     owner: str = OWNER,
-    before: LastUpdate = UNKNOWN_UPDATE,
+    before: LastUpdate | None = None,
     recording: Recording | None = None,
     waits: bool = True,
     now: float = NOW,
@@ -256,7 +263,8 @@ def record(
     what a resource waits for is recorded as a dependency too. `opts` makes a cluster's options.
     """
     recording = Recording() if recording is None else recording
-    shared = Run(before, reviewed=set() if review else {model.name for model in models})
+    shared = run_after(before)
+    shared.reviewed = set() if review else {model.name for model in models}
     shared.plan = plan
     provider = _Provider(preview=preview, state=state)
     mocks.set_mocks(

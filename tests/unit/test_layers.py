@@ -131,16 +131,31 @@ def test_plan_and_preview_read_no_file_and_no_machine(folder):
     assert not importers(folder, "os", "pathlib", "socket", "subprocess", *own)
 
 
-def test_only_the_state_looks_up_steps_and_only_the_steering_compares_commands():
-    looks_up = re.compile(r"previous\.(step|result|files|stdin|commands|copies)\b")
-    assert looks_up.search((PACKAGE / "state" / "applied.py").read_text())
+@pytest.mark.parametrize("folder", sorted(FLOOR.keys() - {"state"}))
+def test_the_raw_state_stays_in_its_folder(folder):
+    """Other folders get records, either from `reading` or from `from_export`."""
+    raw = ("etcd_component.state.last_update", "etcd_component.state.decoding")
+    for file in (PACKAGE / folder).rglob("*.py"):
+        found = {name for name in imports(file) if name.startswith(raw)}
+        assert found <= {"etcd_component.state.decoding.stack.from_export"}, file
+
+
+@pytest.mark.parametrize("folder", ["state/records", "inventory", "plan", "preview", "observe"])
+def test_records_and_decisions_reach_nothing_else_of_the_state(folder):
+    rest = {path.stem for path in (PACKAGE / "state").iterdir()} - {"records", "saved_plan"}
+    assert "last_update" in rest
+    assert not importers(folder, *(f"etcd_component.state.{name}" for name in rest))
+
+
+def test_only_the_steering_asks_for_former_inputs():
+    """The run holds them for it."""
     found = {
         file.relative_to(PACKAGE).as_posix()
-        for folder in FLOOR.keys() - {"state", "agent"}
+        for folder in FLOOR.keys() - {"state"}
         for file in (PACKAGE / folder).rglob("*.py")
-        if looks_up.search(file.read_text())
+        if "former_inputs" in file.read_text()
     }
-    assert found == {"resources/steering.py"}
+    assert found == {"resources/run.py", "resources/steering.py"}
 
 
 def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():

@@ -23,9 +23,10 @@ from etcd_component.plan import access, ca_rotation, migration
 from etcd_component.render import csr
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
-from etcd_component.state import backend, deployed, formats, last_update, release_0_1
+from etcd_component.state import backend, formats, last_update, release_0_1
 from etcd_component.state.values import as_secret, is_secret
 from tests.unit.agent.fake_machine import machine
+from tests.unit.exported import record_of, stack_of
 from tests.unit.recording import node, recorded
 
 __all__ = ["machine"]
@@ -113,16 +114,16 @@ def test_no_script_of_the_release_is_left_and_its_placeholder_fails(previous):
 
 
 def test_what_was_applied_is_known(previous, model):
-    assert previous.present("etcd") == ["etcd-1", "etcd-2", "etcd-3"]
-    assert deployed.release(previous, "etcd").version == previous.result("etcd-1", "binary").version
+    assert record_of(previous).present == ["etcd-1", "etcd-2", "etcd-3"]
+    assert record_of(previous).release.version == previous.result("etcd-1", "binary").version
     assert previous.result("etcd-2", "node").uninstall_removes == ("data", "software")
     assert previous.step("etcd-2", "node").inputs["triggers"] == ["10.10.10.11"]
     assert previous.result("etcd-2", "tls").revoked == ("app:1",)
     assert previous.stashed("etcd-owner") == OWNER
-    assert previous.stashed(ca_rotation.signs(model))
-    assert not access.is_changed(previous, model)
-    assert access.restricted_users(previous, model) == []
-    assert access.recorded(previous, model)["clients"] == {"app": "generic"}
+    assert ca_rotation.signer_label(model) in record_of(previous).pki.signing
+    assert not access.is_changed(record_of(previous), model)
+    assert access.restricted_users(record_of(previous), model) == []
+    assert record_of(previous).declared["clients"] == {"app": "generic"}
 
 
 def test_passwords_stay_and_stay_secret(previous):
@@ -148,7 +149,8 @@ def test_external_ca_still_signs(model):
     named(deployment, "etcd-1-tls")["inputs"]["stdin"] = as_secret(f"--- ca.crt\n{pem}{pem}")
     text = json.dumps(deployment).replace("etcd-ca-1-signs", "etcd-ca-given-0123abcd-signs")
     settings = replace(model.settings, ca_cert=pem, ca_key=KEY, ca_signing=EXTERNAL)
-    assert after(json.loads(text)).stashed(ca_rotation.signs(replace(model, settings=settings)))
+    label = ca_rotation.signer_label(replace(model, settings=settings))
+    assert label in record_of(after(json.loads(text))).pki.signing
 
 
 def test_learner_rejoin_safeguard_and_lost_machine_are_kept():
@@ -162,7 +164,10 @@ def test_learner_rejoin_safeguard_and_lost_machine_are_kept():
     result = previous.result("etcd-2", "member")
     assert (result.rejoin, result.learner) == (3, True)
     assert previous.step("etcd-2", "member").login.sudo
-    assert (previous.protected, previous.present("etcd")) == ({"etcd"}, ["etcd-1", "etcd-2"])
+    assert (record_of(previous).protected, record_of(previous).present) == (
+        True,
+        ["etcd-1", "etcd-2"],
+    )
 
 
 def test_resource_of_the_program_stays_and_follows_what_it_depends_on():
@@ -186,7 +191,7 @@ def test_state_of_two_releases_loses_only_a_refused_run_of_the_first():
 
 def test_first_update_removes_nothing(previous, model):
     def refusal(*clusters, monitor=MONITOR):
-        errors = migration.refusals(previous, clusters, monitor, whole_stack=True)
+        errors = migration.refusals(stack_of(previous), clusters, monitor, whole_stack=True)
         return "".join(error.problem.removeprefix("it cannot remove ") for error in errors)
 
     assert refusal(model) == ""
@@ -194,7 +199,7 @@ def test_first_update_removes_nothing(previous, model):
     assert refusal(model, monitor=None) == "the monitor on 10.10.10.20"
     assert refusal(replace(model, instances=model.instances[:2])) == "etcd-3"
     assert refusal(replace(model, settings=replace(model.settings, users=()))) == "user reader"
-    assert not [*migration.refusals(last_update.parse(LATER), (), None, whole_stack=True)]
+    assert not [*migration.refusals(stack_of(last_update.parse(LATER)), (), None, whole_stack=True)]
 
 
 def test_command_saves_first_and_may_be_repeated(monkeypatch, tmp_path):

@@ -21,7 +21,9 @@ from etcd_component.preview.removals import leaving
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state import last_update
+from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
+from tests.unit.exported import record_of, stack_of
 from tests.unit.recording import recorded
 
 __all__ = ["machine"]
@@ -56,7 +58,7 @@ def test_every_resource_is_continued(model):
         (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
-    assert refusals(PREVIOUS, [model]) == []
+    assert refusals(stack_of(PREVIOUS), [model]) == []
 
 
 def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
@@ -71,12 +73,12 @@ def test_nothing_is_asked_of_clients(model, monkeypatch):
     now = datetime.fromisoformat(issued) + timedelta(days=1)
     monkeypatch.setattr("time.time", now.timestamp)
     # The recording has other addresses than the lab had, except in its certificates.
-    monkeypatch.setattr("etcd_component.state.given.certified_names", lambda *_: set())
-    assert [*notices(PREVIOUS, model, now, is_preview=True)] == []
+    monkeypatch.setattr(CertificateRecord, "names", set())
+    assert [*notices(record_of(PREVIOUS), model, now, is_preview=True)] == []
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():
-    assert "no final snapshot is taken" in next(leaving(PREVIOUS))
+    assert "no final snapshot is taken" in next(leaving(stack_of(PREVIOUS)))
 
 
 @pytest.mark.parametrize("name", DELETIONS)

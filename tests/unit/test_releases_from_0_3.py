@@ -21,7 +21,9 @@ from etcd_component.shared.operations.verdict import Proceed, Refuse
 from etcd_component.shared.protocol.defrag_settings import DefragSettings
 from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
+from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
+from tests.unit.exported import record_of
 from tests.unit.recording import record, recorded
 
 __all__ = ["machine"]
@@ -86,8 +88,8 @@ def test_nothing_is_asked_of_clients(model, monkeypatch, previous):
     now = datetime.fromisoformat(issued) + timedelta(days=1)
     monkeypatch.setattr("time.time", now.timestamp)
     # The recording has other addresses than the lab had, except in its certificates.
-    monkeypatch.setattr("etcd_component.state.given.certified_names", lambda *_: set())
-    assert [*notices(previous, model, now, is_preview=True)] == []
+    monkeypatch.setattr(CertificateRecord, "names", set())
+    assert [*notices(record_of(previous), model, now, is_preview=True)] == []
 
 
 def test_results_are_read(previous):

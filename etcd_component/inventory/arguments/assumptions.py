@@ -12,9 +12,8 @@ from etcd_component.inventory.arguments.table import LOGIN, TARGET
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.inventory.checks.trusted_cas import PLACEHOLDER_DOMAIN
 from etcd_component.inventory.values import Verbatim, age_keys
-from etcd_component.model import AgeKey, Login, Settings, resource_names, resource_types
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.model import AgeKey, Login, Settings, resource_names
+from etcd_component.state.records.stack import StackRecord
 
 PLACEHOLDER: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
@@ -53,7 +52,7 @@ def has_placeholder(value: object) -> bool:
 class Assumptions:
     """Replaces UNKNOWN in the arguments of one component."""
 
-    previous: LastUpdate
+    previous: StackRecord
     for_resources: bool = False
     """Whether all that `is_left_open` gets a placeholder."""
     placeholders: set[str] = field(default_factory=set)
@@ -85,7 +84,7 @@ class Assumptions:
         for kind in ("users", "clients"):
             for user, entry in _entries(values.get(kind)):
                 if entry.get("password") is UNKNOWN:
-                    password = given.password(self.previous, name, user)
+                    password = self.previous.cluster(name).access.given_passwords.get(user)
                     self._fill(entry, f"{kind}.{user}.password", password, PLACEHOLDER)
         self._fill(values, "root_password", None, PLACEHOLDER)
         self._fill_zones(name, values)
@@ -97,14 +96,14 @@ class Assumptions:
         self._fill_proxy(name, values)
 
     def _fill_proxy(self, name: str, values: dict[str, Any]) -> None:
-        url = given.proxy(self.previous, name).get("url")
+        url = self.previous.cluster(name).proxy.get("url")
         self._fill(values, "proxy", url, f"http://proxy{PLACEHOLDER_DOMAIN}:3128")
         if values.get("proxy_login") is UNKNOWN:
-            login = given.proxy_login(self.previous, name) or None
+            login = self.previous.cluster(name).proxy_login or None
             self._fill(values, "proxy_login", login, f"{PLACEHOLDER}:")
 
     def _fill_zones(self, name: str, values: dict[str, Any]) -> None:
-        recorded, inherited = given.zones(self.previous, name), None
+        recorded, inherited = self.previous.cluster(name).zones, None
         for index, node in enumerate(values.get("nodes", ())):
             zone = recorded.by_instance.get(f"{name}-{node.get('seq')}")
             self._fill(node, f"nodes[{index}].zone", zone, PLACEHOLDER)
@@ -119,8 +118,8 @@ class Assumptions:
             from etcd_component.render import sample_ca
 
             certificate, key = sample_ca.generate(for_logins=bool(values.get("cert_logins")))
-            self._fill(values, "ca_cert", given.ca_cert(self.previous, name), certificate)
-            recorded = given.ca_key(self.previous, str(values.get("ca_cert")))
+            self._fill(values, "ca_cert", self.previous.cluster(name).pki.external_ca, certificate)
+            recorded = self.previous.ca_key(str(values.get("ca_cert")))
             self._fill(values, "ca_key", recorded, key)
 
     def _fill_cert_names(self, name: str, values: dict[str, Any]) -> None:
@@ -128,12 +127,14 @@ class Assumptions:
         for index, node in enumerate(values.get("nodes", ())):
             instance = f"{name}-{node.get('seq')}"
             if "cert_names" in node:
-                self._fill_names(node, f"nodes[{index}].cert_names", [instance])
+                self._fill_names(name, node, f"nodes[{index}].cert_names", [instance])
             else:
                 inheriting.append(instance)
-        self._fill_names(values, "cert_names", inheriting)
+        self._fill_names(name, values, "cert_names", inheriting)
 
-    def _fill_names(self, entry: dict[str, Any], place: str, instances: list[str]) -> None:
+    def _fill_names(
+        self, name: str, entry: dict[str, Any], place: str, instances: list[str]
+    ) -> None:
         """Take the unknown names to be those that the certificates have besides the known ones."""
         names = entry.get("cert_names")
         names = [UNKNOWN] if names is UNKNOWN else names
@@ -141,7 +142,9 @@ class Assumptions:
             return
         known = [each for each in names if each is not UNKNOWN]
         found = (
-            given.cert_names(self.previous, each) for each in instances if self._assumes(place)
+            self.previous.cluster(name).cert_names(each)
+            for each in instances
+            if self._assumes(place)
         )
         others = next(filter(None, found), set()) - {str(each).lower() for each in known}
         missing = range(names.count(UNKNOWN) - len(others))
@@ -154,7 +157,7 @@ class Assumptions:
     def _fill_backup(self, name: str, values: dict[str, Any]) -> None:
         if isinstance(backup := values.get("backup"), dict):
             self._fill(backup, "backup.passphrase", None, PLACEHOLDER)
-            stores = given.backup(self.previous, name).get("targets", {})
+            stores = self.previous.cluster(name).installed_backup.get("targets", {})
             for target, entry in _entries(backup.get("targets")):
                 for key, placeholder in _TARGET.items():
                     recorded = stores.get(target, {}).get(key)
@@ -176,15 +179,15 @@ class Assumptions:
 
     def restore_secrets(self, name: str, settings: Settings) -> Settings:
         """The settings with those recorded secrets that depend on other settings."""
-        stash = resource_names.root_password(name, settings.root_password_generation)
-        if "root_password" in self.filled and self.previous.is_stashed(stash):
+        passwords = self.previous.cluster(name).access.root_passwords
+        if "root_password" in self.filled and settings.root_password_generation in passwords:
             self.placeholders.remove("root_password")
-            password = self.previous.output(resource_types.STASH, stash, "output")["password"]
+            password = passwords[settings.root_password_generation]
             settings = replace(settings, root_password=password)
         backup = settings.backup
         if "backup.passphrase" in self.filled and backup and backup.key:
             # The state has the passphrase's public key alone, after all other recipients.
-            recipients = given.backup(self.previous, name).get("recipients", ())
+            recipients = self.previous.cluster(name).installed_backup.get("recipients", ())
             key = AgeKey(PLACEHOLDER, PLACEHOLDER)
             is_recorded = recipients and recipients[-1] not in backup.recipients
             if is_recorded and self._assumes("backup.passphrase"):
@@ -209,9 +212,9 @@ class Assumptions:
 
     def fill_monitor(self, values: dict[str, Any]) -> None:
         """Give every input of the monitor a value, except those of its login."""
-        address = given.monitor_address(self.previous)
+        address = self.previous.monitor.address
         self._fill(values, "host", address, resource_names.MONITOR + PLACEHOLDER_DOMAIN)
-        url = self.previous.text_output(resource_types.MONITOR, resource_names.MONITOR, "url")
+        url = self.previous.monitor.url
         listen = re.fullmatch(r"https?://((\[.*\]|[\d.]+):\d+)", url)
         self._fill(values, "listen", listen and listen[1], "0.0.0.0:8428")
 
@@ -224,7 +227,7 @@ class Assumptions:
         places = {each for each in unknown if re.fullmatch(parts, each)}
         if not places:
             return None
-        if recorded := given.login(self.previous, owner):
+        if recorded := self.previous.machine(owner).claimed_with:
             return replace(recorded, host_key=known.host_key or recorded.host_key)
         self.placeholders |= places - self.filled
         return replace(known, host=owner + PLACEHOLDER_DOMAIN)

@@ -39,7 +39,7 @@ from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 __all__ = ["UNKNOWN", "load_arguments", "load_monitor"]
 
@@ -53,7 +53,7 @@ def load_arguments(
     values: Any,
     environ: Mapping[str, str],
     *,
-    previous: LastUpdate,
+    previous: StackRecord,
     offline: bool = False,
     get: GetSetting = lambda _: None,
     for_resources: bool = False,
@@ -99,7 +99,7 @@ def load_monitor(
     clusters: Sequence[Cluster],
     environ: Mapping[str, str],
     *,
-    previous: LastUpdate,
+    previous: StackRecord,
     offline: bool = False,
 ) -> Configuration:
     """The result with the monitor of `clusters`, and no cluster. Otherwise as `load_arguments`."""
@@ -140,7 +140,7 @@ class _Load:
         shape: Shape,
         values: Any,
         environ: Mapping[str, str],
-        previous: LastUpdate,
+        previous: StackRecord,
         *,
         offline: bool,
     ) -> None:

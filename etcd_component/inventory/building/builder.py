@@ -31,8 +31,7 @@ from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.ssh import paths
-from etcd_component.state import adoption, deployed
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 NO_SEQ: Final = 0
 """Placeholder for a missing or invalid `etcd_seq`, so that the rest is still validated."""
@@ -58,12 +57,12 @@ class ClusterBuilder:
     name: str
     settings: Settings
     instances: list[InstanceBuilder]
-    previous: LastUpdate = field(repr=False)
+    previous: ClusterRecord = field(repr=False)
 
     @property
     def is_adopted(self) -> bool:
         """Whether it ran before this stack took it over, or is to be taken over."""
-        return bool(self.settings.adopt or adoption.recorded(self.previous, self.name))
+        return bool(self.settings.adopt or self.previous.adoption.found)
 
     def option_path(self, key: str) -> str:
         """What sets a key of `Settings.options`: `etcd_options.KEY`, or a promoted parameter."""
@@ -88,15 +87,16 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     vars_ = _with_defaults(group.vars, context.defaults, diagnostics)
     values = _values(vars_, {Level.CLUSTER}, diagnostics)
     name = values.pop("cluster", PARAMETERS["etcd_cluster"].default)
-    context, previous = default_version.with_recorded_checksums(name, context), context.previous
-    if "version" not in values and "adopt" in values and not deployed.release(previous, name):
+    context = default_version.with_recorded_checksums(name, context)
+    previous = context.previous.cluster(name)
+    if "version" not in values and "adopt" in values and not previous.release:
         # The inspection replaces it with the running one.
         values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
     if "version" not in values:
         values["version"] = default_version.choose(name, group.location, context, diagnostics)
         values["version_is_default"] = not previous.available
     settings = _build_settings(name, replace(group, vars=vars_), values, context, diagnostics)
-    was_adopted = adoption.recorded(context.previous, name) is not None
+    was_adopted = previous.adoption.found is not None
     trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
     cluster = ClusterBuilder(group, name, settings, [*filter(None, builders)], previous)

@@ -7,12 +7,11 @@ from etcd_component.etcd_api import minors
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import Settings, releases
 from etcd_component.model.errors import Diagnostics
-from etcd_component.state import adoption, deployed
 
 
 def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diagnostics) -> str:
     """The version for a cluster whose inventory names none."""
-    if kept := deployed.release(context.previous, cluster):
+    if kept := context.previous.cluster(cluster).release:
         with diagnostics.at(f"{location}.vars.etcd_version"):
             return releases.supported(kept.version)
     default = releases.newest(minors.DEFAULT.name)
@@ -33,15 +32,15 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
 
 def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
     """Whether the version is one that an adoption has found, or is about to check."""
-    if settings.adopt and not adoption.is_finished(context.previous, cluster):
+    if settings.adopt and not context.previous.cluster(cluster).adoption.is_finished:
         return True
-    recorded = adoption.recorded(context.previous, cluster)
+    recorded = context.previous.cluster(cluster).adoption.found
     return recorded is not None and recorded.version == settings.version
 
 
 def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext:
     """Add the checksums of the running release, which `checksumsFile` may no longer list."""
-    kept = deployed.release(context.previous, cluster)
+    kept = context.previous.cluster(cluster).release
     if kept is None or not kept.checksums:
         return context
     known = context.checksums.get(kept.version)

@@ -39,7 +39,7 @@ def check(
         for builder in cluster.instances:
             instance, data = builder.instance, builder.instance.data_dir
             recorded = cluster.previous.instances.get(instance.name)
-            runs = cluster.settings.adopt or (recorded and recorded.contacted)
+            runs = cluster.settings.adopt or (recorded and recorded.is_claimed)
             if (problem := _conflict(data, _OWN)) and not instance.lost:
                 location = builder.vars["etcd_data"].location
                 if runs:

@@ -10,7 +10,6 @@ from etcd_component.model.errors import Diagnostics
 from etcd_component.model.words import join_words
 from etcd_component.render import yaml_text
 from etcd_component.shared.adoption.adoption import endpoint
-from etcd_component.state.record import applied_to
 
 _KEY: Final = "listen-metrics-urls"
 _FIX: Final = "use the address 127.0.0.1, or 0.0.0.0 for all addresses of each machine"
@@ -56,5 +55,5 @@ def _has_address(member: Instance, address: str) -> bool:
 
 
 def _installed(cluster: ClusterBuilder, member: Instance) -> object:
-    config = applied_to(cluster.previous, member).etcd_config
+    config = cluster.previous.of(member.name).etcd_config
     return config and yaml_text.load(config).get(_KEY)

@@ -14,11 +14,10 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSettings
 from etcd_component.inventory.values import Located
-from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
+from etcd_component.model import EXTERNAL, Settings
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.render.backup import stores
 from etcd_component.shared.pki import certificates
-from etcd_component.state import adopted_settings
 
 _OVERRIDDEN_BY: Final = {
     **{name: name for name in SECRETS},
@@ -182,9 +181,7 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
         reason = Text("{etcd_ca_trusted} lacks {ca}. Add it there, or delete this", ca=EXTERNAL)
         yield from ((name, reason) for name in ("etcd_ca_cert", "etcd_ca_key"))
     numbers = [each for each in settings.authorities if isinstance(each, int)]
-    names = (resource_names.generated_ca(cluster.name, number) for number in numbers)
-    recorded = (cluster.previous.outputs.get((resource_types.CA_CERTIFICATE, n), {}) for n in names)
-    days = {int(each.get("validityPeriodHours") or 0) // _HOURS for each in recorded}
+    days = {cluster.previous.pki.ca(number).hours // _HOURS for number in numbers}
     # It must not be below etcd_cert_days, whatever the CA is.
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
@@ -205,7 +202,7 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
 
 def _lacks_a_name(cluster: ClusterBuilder) -> bool:
     """Whether a certificate from before the adoption lacks one of `etcd_cert_names`."""
-    kept = adopted_settings.kept_certificates(cluster.previous, cluster.name)
+    kept = cluster.previous.pki.kept_certificates
     return any(
         not {*each.instance.cert_names} <= {name.lower() for name in certificate.names}
         for each in cluster.instances

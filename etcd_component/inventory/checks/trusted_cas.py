@@ -8,7 +8,6 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import EXTERNAL, Cluster, Settings
 from etcd_component.model.errors import Diagnostics
-from etcd_component.state import deployed
 
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
 """The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
@@ -81,7 +80,7 @@ def check_external_ca(
     addresses = sorted({address for instance in instances for address in instance.ip_addresses})
     key = settings.ca_key if context.knows_ca and settings.signer == EXTERNAL else None
     result = external_ca.examine(settings.ca_cert, key, dns_names, addresses)
-    in_use = deployed.signers(context.previous, cluster.name) if context.needs_ca else None
+    in_use = context.previous.cluster(cluster.name).pki.signers if context.needs_ca else None
     for problem in result.problems:
         location = vars_[problem.parameter].location
         if problem.is_expiry and (in_use is None or result.cert in in_use):

@@ -8,21 +8,22 @@ from etcd_component.etcd_api.auth import declared_name
 from etcd_component.model import Cluster
 from etcd_component.plan.access import (
     changed_passwords,
-    recorded,
     switches_pruning,
     switching_clients,
 )
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.render import desired_state
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 _Key = tuple[str, str]
 """`user` or `role`, and its name."""
 
 
-def changes(previous: LastUpdate, cluster: Cluster, *, is_adoption: bool = False) -> Iterator[str]:
+def changes(
+    previous: ClusterRecord, cluster: Cluster, *, is_adoption: bool = False
+) -> Iterator[str]:
     """A sentence for each kind of change to users, roles and clients of an existing cluster."""
-    document = recorded(previous, cluster)
+    document = previous.declared
     before = _entries(document)
     after = _entries(desired_state.cluster_document(cluster))
     clients = {client.name for client in cluster.settings.clients}

@@ -5,15 +5,13 @@ from collections.abc import Iterator
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, ROOT, Cluster
 from etcd_component.model.words import join_words
-from etcd_component.state import adopted_settings as recorded
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """A sentence for each such change to an existing cluster."""
     settings = cluster.settings
-    if settings.requires_login and recorded.is_auth_off(previous, cluster.name):
+    if settings.requires_login and previous.adoption.is_auth_off:
         users = join_words([ROOT, *(user.name for user in cluster.all_users)])
         yield (
             Text(
@@ -22,14 +20,14 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
                 users=users,
             )
         )
-    kept = recorded.kept_certificates(previous, cluster.name)
+    kept = previous.pki.kept_certificates
     if kept and not settings.keeps_certificates:
         cut_off = f" by CA {settings.signer}, which CUTS OFF every client that does not trust it"
         yield (
             f"the kept certificates of {join_words(kept)} are replaced for good with ones issued"
             + (Text(" with {etcd_ca_key}") if settings.signer == EXTERNAL else cut_off)
         )
-    had = any(applied_to(previous, each).has_pigsty_paths for each in cluster.present)
+    had = any(previous.of(each.name).has_pigsty_paths for each in cluster.present)
     if had != bool(settings.pigsty_paths):
         action = "no longer kept" if had else "kept"
         yield Text(

@@ -11,23 +11,22 @@ from etcd_component.plan import adoption_changes
 from etcd_component.preview.changes import access, timers
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.shared.adoption.found import ACCEPTED, OURS, Found
-from etcd_component.state import adoption as records
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 _FAULT_TOLERANT = 3
 """The fewest voters that keep their quorum while one restarts."""
 
 
-def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster, adoption: Adoption) -> Iterator[str]:
     """The clauses of a preview's paragraph."""
-    if records.has_begun(previous, cluster.name):
+    if previous.adoption.has_begun:
         yield f"the adoption of {adoption.cluster_id} continues"
     else:
         running = adoption.upgraded_from or adoption.version
         version = f" (etcd {running})" if running else ""
         yield f"the running cluster {adoption.cluster_id}{version} is adopted with its data"
     if waiting := located(previous.joining(cluster)):
-        first = "" if previous.members(cluster.name) else "after a verified snapshot, "
+        first = "" if previous.members else "after a verified snapshot, "
         verb = "<is|are> taken over from the former stack"
         if adoption.origin != OURS:
             verb = "<restarts|restart one after another> under this program's unit"

@@ -1,6 +1,5 @@
 """The changes to CAs, certificates and token keys."""
 
-import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -12,7 +11,6 @@ from etcd_component.model import (
     Cluster,
     Instance,
     resource_names,
-    resource_types,
 )
 from etcd_component.model.words import join_words
 from etcd_component.plan import access, ca_renewal
@@ -20,19 +18,19 @@ from etcd_component.plan.revocations import ended, key_name, lifted, pending
 from etcd_component.plan.trust import authority_pem, bundle, changes_signer, token_key
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.pki.certificates import is_postdated
-from etcd_component.state import adopted_settings, client_certificates, deployed, given
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.pki import PkiRecord
 
 
-def changes_bundle(previous: LastUpdate, cluster: Cluster) -> bool:
+def changes_bundle(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the members get another CA bundle."""
-    before = previous.text_output(resource_types.PKI, cluster.name, "bundle")
+    before = previous.pki.bundle
     # The file of an external CA may have a new certificate after the first.
     is_changed = before and bundle(previous, cluster) not in {None, before}
     return bool(is_changed or [*authorities(previous, cluster)])
 
 
-def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def changed_trust(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The changed parts of what members trust: `CA bundle`, `token keys`."""
     return [
         *(["CA bundle"] if changes_bundle(previous, cluster) else []),
@@ -48,10 +46,10 @@ class ChangedAuthorities(NamedTuple):
     removed: list[str]
 
 
-def changed_authorities(previous: LastUpdate, cluster: Cluster) -> ChangedAuthorities:
+def changed_authorities(previous: ClusterRecord, cluster: Cluster) -> ChangedAuthorities:
     """The CAs that the update renews with the same key, adds and removes."""
     settings = cluster.settings
-    before = _authorities_before(previous, cluster.name)
+    before = _authorities_before(previous.pki)
     now = {settings.label_of(authority): _named(authority) for authority in settings.authorities}
     added = [name for label, name in now.items() if label not in before]
     removed = [name for label, name in before.items() if label not in now]
@@ -62,7 +60,7 @@ def changed_authorities(previous: LastUpdate, cluster: Cluster) -> ChangedAuthor
         and not authority_pem(previous, cluster, authority)
     ]
     if (external := _named(EXTERNAL)) in added and external in removed:
-        signers = deployed.signers(previous, cluster.name)
+        signers = previous.pki.signers
         if any(ca_renewal.is_renewal(pem, settings.ca_cert or "") for pem in signers):
             added.remove(external)
             removed.remove(external)
@@ -70,7 +68,7 @@ def changed_authorities(previous: LastUpdate, cluster: Cluster) -> ChangedAuthor
     return ChangedAuthorities(renewed, added, removed)
 
 
-def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def authorities(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about renewed, added and removed CAs."""
     renewed, added, removed = changed_authorities(previous, cluster)
     for name in renewed:
@@ -89,22 +87,17 @@ def _named(authority: Authority) -> str:
     return Text("the CA of {etcd_ca_cert}") if authority == EXTERNAL else f"CA {authority}"
 
 
-def _authorities_before(previous: LastUpdate, cluster: str) -> dict[str, str]:
+def _authorities_before(pki: PkiRecord) -> dict[str, str]:
     """The previously trusted CAs, by label."""
-    names = previous.names(resource_types.CA_CERTIFICATE)
-    numbers = filter(None, (resource_names.ca_number(cluster, name) for name in names))
-    noted = re.compile(
-        rf"{re.escape(cluster)}-ca-(?:\S*-)?(external-[0-9a-f]{{8}})-\S*(?:signs|trusted)"
-    )
-    notes = map(noted.fullmatch, previous.names(resource_types.STASH))
-    external = {match[1]: _named(EXTERNAL) for match in notes if match}
-    return {str(number): _named(number) for number in numbers} | external
+    labels = sorted(pki.signing.union(*pki.trusted))
+    external = {label: _named(EXTERNAL) for label in labels if label.startswith(EXTERNAL)}
+    return {str(number): _named(number) for number in pki.generated_cas} | external
 
 
-def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
+def certificates(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[str]:
     """A sentence for each reason why certificates are reissued."""
     reasons = _reasons(previous, cluster, now)
-    kept = adopted_settings.kept_certificates(previous, cluster.name)
+    kept = previous.pki.kept_certificates
     effect = "" if ca_renewal.replaces_expired(previous, cluster) else " (no restart)"
     for reason in dict.fromkeys(filter(None, reasons.values())):
         holders = [holder for holder in reasons if reasons[holder] == reason]
@@ -116,7 +109,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         yield Text("{subject} are {reason}{effect}", subject=subject, reason=reason, effect=effect)
 
 
-def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> list[str]:
+def reissued_clients(previous: ClusterRecord, cluster: Cluster, now: datetime) -> list[str]:
     """The declared clients whose certificates are reissued, while the former ones stay valid."""
     reasons = _reasons(previous, cluster, now)
     switching = access.switching_clients(previous, cluster)
@@ -125,18 +118,18 @@ def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> l
     return [each.name for each in clients if reasons.get(f"client {each.name}")]
 
 
-def locked_out_clients(previous: LastUpdate, cluster: Cluster) -> list[str]:
+def locked_out_clients(previous: ClusterRecord, cluster: Cluster) -> list[str]:
     """The declared clients whose present certificate the update revokes."""
     locked_out = []
     for client in cluster.settings.clients:
-        issued = client_certificates.issued(previous, cluster.name, client.name)
+        issued = previous.pki.issued(client.name)
         generations = (issued.generations.get(number, ()) for number in client.revoked)
         if issued.current in {*ended(previous, cluster, client.name)}.union(*generations):
             locked_out.append(client.name)
     return locked_out
 
 
-def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str, str]:
+def _reasons(previous: ClusterRecord, cluster: Cluster, now: datetime) -> dict[str, str]:
     """For each holder of a certificate, why it is reissued; empty if it stays."""
     settings = cluster.settings
     generation = settings.cert_generation
@@ -148,7 +141,7 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
         name = resource_names.client(cluster.name, client.name)
         names[f"client {client.name}"] = name
         keys[name] = key_name(previous, cluster, client)
-    issued = previous.names(resource_types.CERTIFICATE)
+    issued = previous.pki.certificates
     existing = {holder: name for holder, name in names.items() if name in issued}
     renamed = {each.name: _changed_names(previous, each) for each in cluster.present}
     for client in access.switching_clients(previous, cluster):
@@ -156,19 +149,18 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
     reasons = {}
     for holder, name in existing.items():
         key = keys.get(name) or resource_names.certificate_key(name, 1, generation)
-        pem = previous.text_output(resource_types.CERTIFICATE, name, "certPem")
-        hours = previous.outputs[resource_types.CERTIFICATE, name].get("validityPeriodHours")
+        certificate = issued[name]
         if renamed.get(name):
             reason = f"reissued {join_words(renamed[name])}"
-        elif (resource_types.PRIVATE_KEY, key) not in previous.outputs:
+        elif key not in previous.pki.public_keys:
             reason = "reissued with new keys"
         elif changes_signer(previous, cluster, name):
             reason = "reissued by " + _named(settings.issuer)
-        elif isinstance(hours, int | float) and hours // 24 != settings.cert_days:
+        elif certificate.hours and certificate.hours // 24 != settings.cert_days:
             reason = f"reissued, valid for {settings.cert_days} days"
-        elif is_postdated(pem, now.timestamp()):
+        elif is_postdated(certificate.pem, now.timestamp()):
             reason = "reissued, because they are not valid yet by this machine's clock"
-        elif _is_due(previous, name, settings.cert_renew_days, now):
+        elif _is_due(certificate.end, settings.cert_renew_days, now):
             reason = f"renewed, less than {settings.cert_renew_days} days before they expire"
         else:
             reason = ""
@@ -176,9 +168,9 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
     return reasons
 
 
-def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:
+def _changed_names(previous: ClusterRecord, instance: Instance) -> list[str]:
     """The added and the removed names, as `with NAME` and `without NAME`."""
-    before = given.certified_names(previous, instance.name)
+    before = previous.pki.certificate(instance.name).names
     if not before:
         return []
     after = {*instance.dns_names, *instance.ip_addresses}
@@ -188,15 +180,14 @@ def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:
     ]
 
 
-def _is_due(previous: LastUpdate, name: str, days: int, now: datetime) -> bool:
-    end = previous.text_output(resource_types.CERTIFICATE, name, "validityEndTime")
+def _is_due(end: str, days: int, now: datetime) -> bool:
     try:
         return bool(end) and datetime.fromisoformat(end) - timedelta(days=days) <= now
     except (ValueError, TypeError):
         return False
 
 
-def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def revocations(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about newly revoked certificates, and about those that are no longer revoked."""
     clients, added = pending(previous, cluster)
     if clients:
@@ -207,8 +198,8 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         yield f"certificates {join_words(removed)} are no longer revoked"
 
 
-def token_keys(previous: LastUpdate, cluster: Cluster) -> bool:
+def token_keys(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether the keys that sign tokens are replaced."""
-    keys = previous.names(resource_types.PRIVATE_KEY)
+    keys = previous.pki.public_keys
     had_keys = any(resource_names.is_token_key(cluster.name, name) for name in keys)
     return had_keys and token_key(previous, cluster) is None

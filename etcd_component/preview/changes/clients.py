@@ -13,9 +13,8 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import access, adoption, ca_renewal, restore, revocations, tls_options
 from etcd_component.plan.trust import authority_pem
 from etcd_component.preview.changes import certificates
-from etcd_component.state import adopted_settings, client_certificates, deployed, given
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
 
 _KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
 """What an undeclared client may be. Kubernetes can log in only if it is declared."""
@@ -33,7 +32,7 @@ class Notice:
 
 
 def notices(
-    previous: LastUpdate, cluster: Cluster, now: datetime, *, is_preview: bool
+    previous: ClusterRecord, cluster: Cluster, now: datetime, *, is_preview: bool
 ) -> Iterator[Notice]:
     """What the update asks of clients. Only a preview has the steps to take before it."""
     declared: dict[str, str] = {each.name: each.kind for each in cluster.settings.clients}
@@ -77,15 +76,15 @@ def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> It
         yield from (Text("    {step}", step=step) for step in own)
 
 
-def _has_undeclared_clients(previous: LastUpdate, cluster: Cluster) -> bool:
+def _has_undeclared_clients(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether there are signs of programs whose kind the inventory does not name."""
     settings = cluster.settings
     return bool(settings.users or settings.pigsty_paths or adoption.of(previous, cluster))
 
 
-def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
+def _needs(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[_Found]:
     settings = cluster.settings
-    users = access.recorded(previous, cluster).get("users", {})
+    users = previous.declared.get("users", {})
     before = [declared_name(name) for name in users]
     if new := [client.name for client in settings.clients if client.name not in before]:
         yield table.NEW_CLIENT, new
@@ -97,7 +96,7 @@ def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_F
             yield table.STRICTER_LOGINS if was_lenient else table.ADOPTION, ()
         elif settings.requires_login and not adopting.auth:
             yield table.AUTHENTICATION, ()
-    elif previous.members(cluster.name):
+    elif previous.members:
         yield from ((need, ()) for need in _of_members(previous, cluster))
         yield from _of_certificates(previous, cluster, now)
         yield from _of_users(previous, cluster, before)
@@ -107,22 +106,22 @@ def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_F
         yield table.PRUNING, ()
 
 
-def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[table.Need]:
+def _of_members(previous: ClusterRecord, cluster: Cluster) -> Iterator[table.Need]:
     settings = cluster.settings
-    if settings.requires_login and adopted_settings.is_auth_off(previous, cluster.name):
+    if settings.requires_login and previous.adoption.is_auth_off:
         yield table.AUTHENTICATION
     elif settings.requires_login and not lists_members_without_login(settings.version):
-        running = filter(None, (deployed.version_of(previous, each) for each in cluster.present))
+        running = filter(None, (previous.version_of(each) for each in cluster.present))
         if any(map(lists_members_without_login, running)):
             yield table.STRICTER_LOGINS
-    record, members = cluster_record(previous, cluster.name), previous.members(cluster.name)
-    voters = (record.of(name) for name in members if not record.of(name).is_learner)
+    members = previous.members
+    voters = (previous.of(name) for name in members if not previous.of(name).is_learner)
     former = {each.client_url for each in voters if not each.is_removed_as_lost} - {""}
     # A destroy that is taken back has deleted the records of members that still serve.
-    is_known = former and not previous.is_partly_destroyed(cluster.name)
+    is_known = former and Operation.DESTROY not in previous.under_way
     if is_known and former != {*cluster.client_urls}:
         yield table.SOME_ENDPOINTS if former & {*cluster.client_urls} else table.ALL_ENDPOINTS
-    configs = filter(None, (applied_to(previous, each).etcd_config for each in cluster.present))
+    configs = filter(None, (previous.of(each.name).etcd_config for each in cluster.present))
     is_signed = settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
     is_other_kind = any(("\nauth-token:" in config) != is_signed for config in configs)
     if is_other_kind or certificates.token_keys(previous, cluster):
@@ -131,7 +130,7 @@ def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[table.Need]:
         yield table.NARROWER_TLS
 
 
-def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
+def _of_certificates(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[_Found]:
     if ca_renewal.replaces_expired(previous, cluster):
         yield table.EXPIRED_CA, ()
         yield from _of_revocations(previous, cluster)
@@ -146,20 +145,20 @@ def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> I
     ]
     if any(
         pem not in signing and not any(ca_renewal.is_renewal(pem, new) for new in signing)
-        for pem in deployed.signers(previous, cluster.name)
+        for pem in previous.pki.signers
     ):
         yield table.NEW_SIGNER, ()
     elif reissued := certificates.reissued_clients(previous, cluster, now):
         yield table.CERTIFICATES, reissued
     if any(
-        given.cert_names(previous, each.name) - {*each.dns_names, *each.ip_addresses}
+        previous.cert_names(each.name) - {*each.dns_names, *each.ip_addresses}
         for each in cluster.present
     ):
         yield table.REMOVED_NAMES, ()
     yield from _of_revocations(previous, cluster)
 
 
-def _of_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
+def _of_revocations(previous: ClusterRecord, cluster: Cluster) -> Iterator[_Found]:
     locked_out = certificates.locked_out_clients(previous, cluster)
     switching = {each.name for each in access.switching_clients(previous, cluster)}
     if with_same_login := [name for name in locked_out if name not in switching]:
@@ -171,7 +170,7 @@ def _of_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
         yield table.REVOCATION, ()
 
 
-def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> Iterator[_Found]:
+def _of_users(previous: ClusterRecord, cluster: Cluster, before: Sequence[str]) -> Iterator[_Found]:
     timers, changed = {backup.USER, defrag.USER}, access.changed_passwords(previous, cluster)
     if users := [name for name in changed if name not in {ROOT, *timers}]:
         yield table.PASSWORD, users
@@ -186,12 +185,12 @@ def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> 
         yield table.REMOVED_USER, removed
 
 
-def _of_cert_logins(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
+def _of_cert_logins(previous: ClusterRecord, cluster: Cluster) -> Iterator[_Found]:
     """The ways in which a former certificate may log in despite the revocation list."""
-    users = access.recorded(previous, cluster).get("users", ())
+    users = previous.declared.get("users", ())
     logins = [each.name for each in cluster.settings.clients if each.login == "certificate"]
     new = [name for name in logins if name + CERT_SUFFIX not in users]
-    recorded = client_certificates.revocations(previous, cluster.name).ended
+    recorded = previous.pki.revocations.ended
     if returning := [name for name in new if name in recorded]:
         yield table.RETURNING_LOGIN, returning
     _, entries = revocations.pending(previous, cluster)

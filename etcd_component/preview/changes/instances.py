@@ -17,11 +17,11 @@ from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.result import digest
 from etcd_component.shared.protocol.sections import as_sections, sections
-from etcd_component.state import deployed, machines
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
 class _Change(NamedTuple):
@@ -32,7 +32,7 @@ class _Change(NamedTuple):
     """Appended unchanged: it may quote the inventory."""
 
 
-def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def joining(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """The instances that join, or that form a new cluster."""
     returning = unfinished_destroy.uninstalled(previous, cluster)
     new = [instance for instance in previous.joining(cluster) if instance not in returning]
@@ -49,12 +49,12 @@ def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
             yield sentence(learners, "<joins as a learner|join as learners>")
 
 
-def moving(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def moving(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """The members whose machines have new addresses."""
     moved = moves.unfinished(previous, cluster)
-    if previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY in previous.under_way:
         # It has deleted the steps of earlier moves, which run again and find nothing to do.
-        moved = [each for each in moved if machines.moves(previous, each)]
+        moved = [each for each in moved if previous.moves(each)]
     if not moved:
         return
     names = [f"{each.name} (to {each.node.address})" for each in moved]
@@ -67,12 +67,10 @@ def moving(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     yield text if len(staying) >= cluster.quorum else f"{text}, and there is no quorum until then"
 
 
-def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def lost(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """The instances that another member removes, because their nodes are lost."""
     marked = (instance for instance in cluster.instances if instance.lost)
-    if gone := located(
-        each for each in marked if not applied_to(previous, each).is_removed_as_lost
-    ):
+    if gone := located(each for each in marked if not previous.of(each.name).is_removed_as_lost):
         yield sentence(
             gone,
             Text(
@@ -83,12 +81,12 @@ def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 
 def changed(
-    previous: LastUpdate, cluster: Cluster, up_to_date: Collection[str] = ()
+    previous: ClusterRecord, cluster: Cluster, up_to_date: Collection[str] = ()
 ) -> Iterator[str]:
     """The changes to existing members, a sentence for all with the same changes."""
     names_by_changes: dict[tuple[_Change, ...], list[str]] = {}
     for instance in cluster.present:
-        is_member = instance.name in previous.members(cluster.name)
+        is_member = instance.name in previous.members
         if is_member and (changes := tuple(_changes(previous, cluster, instance, up_to_date))):
             names_by_changes.setdefault(changes, []).append(instance.name)
     for changes, names in names_by_changes.items():
@@ -96,23 +94,23 @@ def changed(
         yield f"{join_words(names)} " + join_words(predicates)
 
 
-def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[str]:
+def outdated_agents(previous: StackRecord, clusters: Iterable[Cluster]) -> list[str]:
     """The members on whose nodes the agent is updated to this checkout's."""
     program = agent_file.sha256()
     return [
         instance.name
         for cluster in clusters
         for instance in cluster.present
-        if instance.name in previous.members(cluster.name)
-        and (claim := applied_to(previous, instance).claim)
+        if instance.name in previous.cluster(cluster.name).members
+        and (claim := previous.cluster(instance.cluster).of(instance.name).claim)
         and claim.agent != program
     ]
 
 
 def _changes(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, up_to_date: Collection[str]
+    previous: ClusterRecord, cluster: Cluster, instance: Instance, up_to_date: Collection[str]
 ) -> Iterator[_Change]:
-    applied = applied_to(previous, instance)
+    applied = previous.of(instance.name)
     if applied.is_learner and not instance.learner:
         yield _Change("<is|are> promoted from learner to voter")
     if instance.rejoin > applied.joined_with.rejoin:
@@ -123,9 +121,9 @@ def _changes(
     if instance.repair > applied.joined_with.repair:
         detail = Text(" ({etcd_repair} {repair})", repair=instance.repair)
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
-    if previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY in previous.under_way:
         # The steps that record its files may be deleted, so only the version can be compared.
-        version = deployed.version_of(previous, instance)
+        version = previous.version_of(instance)
         if version not in {"", cluster.settings.version}:
             yield _version(version, cluster.settings.version)
         return
@@ -139,13 +137,13 @@ def _changes(
 
 
 def _restart(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, *, has_begun: bool
+    previous: ClusterRecord, cluster: Cluster, instance: Instance, *, has_begun: bool
 ) -> Iterator[_Change]:
     """The reasons for a restart; none if the fingerprint of the rollout stays the same.
 
     `has_begun`: whether a member runs the declared minor version, so that no snapshot is taken.
     """
-    applied, desired_version = applied_to(previous, instance), cluster.settings.version
+    applied, desired_version = previous.of(instance.name), cluster.settings.version
     if applied.rollout is None:
         yield _Change("continue<s|> the interrupted update")
         return
@@ -191,9 +189,9 @@ def _version(before: str, after: str, *, has_begun: bool = False) -> _Change:
     return _Change(f"<is|are> {verb}", f" from etcd {before} to {after}{note}")
 
 
-def _source(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
+def _source(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
     """Another source of etcd's binary for the same version."""
-    binary = applied_to(previous, instance).binary
+    binary = previous.of(instance.name).binary
     settings = cluster.settings
     if binary is None or binary.version != settings.version:
         return
@@ -204,8 +202,8 @@ def _source(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Itera
         )
 
 
-def _exporter(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    before, units = applied_to(previous, instance).exporter, exporter.units(cluster, instance)
+def _exporter(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
+    before, units = previous.of(instance.name).exporter, exporter.units(cluster, instance)
     if units and before is None:
         yield _Change("start<s|> to export node metrics")
     elif before is not None and not units:

@@ -6,15 +6,14 @@ from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.shared.protocol.sections import as_sections, sections
-from etcd_component.state import machines
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 
 def changes(
-    previous: LastUpdate, monitor: Monitor | None, clusters: Sequence[Cluster]
+    previous: StackRecord, monitor: Monitor | None, clusters: Sequence[Cluster]
 ) -> Iterator[str]:
     """Whether the monitor is installed, changed, moved or removed."""
-    monitors = machines.monitors(previous)
+    monitors = previous.monitor.claimed
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
     if monitor and not monitor.lost:
         if monitor.former_address:
@@ -28,7 +27,7 @@ def changes(
         if name == current:
             continue
         address = resource_names.address_of_monitor(name)
-        if recorded.is_lost:
+        if recorded.lost:
             yield (
                 f"The monitor on {address}, which is marked lost, is removed from the state only;"
                 " nothing changes on its node."

@@ -3,13 +3,12 @@
 from collections.abc import Iterator
 
 from etcd_component.model import Cluster
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about the proxy of an existing cluster, if it changes."""
-    before, settings = given.proxy(previous, cluster.name), cluster.settings
+    before, settings = previous.proxy, cluster.settings
     if not settings.proxy:
         if before:
             yield "downloads and S3 no longer use a proxy"
@@ -18,5 +17,5 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     else:
         if tuple(before["exempt"]) != settings.no_proxy:
             yield "other hosts are exempt from the proxy"
-        if given.proxy_login(previous, cluster.name) not in {None, settings.proxy_login or ""}:
+        if previous.proxy_login not in {None, settings.proxy_login or ""}:
             yield "the login for the proxy changes"

@@ -11,11 +11,10 @@ from etcd_component.plan.restore import begun_source, deletes_former_data, pendi
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.values.times import described_age, utc
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[str]:
     """What happens to data."""
     if deletes_former_data(previous, cluster):
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
@@ -26,7 +25,7 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
     elif wanted:
         if wanted.backup:
             wanted = replace(wanted, backup=begun_source(previous, cluster) or wanted.backup)
-        is_formed = previous.is_formed(cluster.name)
+        is_formed = previous.is_formed
         keeps = ", and each node that has data keeps a copy" if is_formed else ""
         yield Text(
             "ALL DATA IS REPLACED by {source}: later writes are lost, clients' watches end,"
@@ -41,7 +40,7 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
                 if wanted.skip_backup
                 else "the current data is backed up before that"
             )
-    elif number := cluster_record(previous, cluster.name).restoring:
+    elif number := previous.restoring:
         # The state lacks a switch that was interrupted, but the nodes know of it.
         yield (
             f"restore {number} is given up, and the members run with their former data; the nodes"
@@ -79,9 +78,9 @@ def _source(restore: Restore, now: datetime) -> str:
     return f"the backup of {utc(name.taken)}, {age} old, at revision {name.revision}"
 
 
-def fence_warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def fence_warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """What the operator must do about the lost members of a cluster that is being restored."""
-    members = previous.members(cluster.name)
+    members = previous.members
     if lost := located(each for each in cluster.instances if each.lost and each.name in members):
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"

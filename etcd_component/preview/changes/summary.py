@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text, join
-from etcd_component.model import Cluster, Monitor, resource_types
+from etcd_component.model import Cluster, Monitor
 from etcd_component.plan import ca_renewal, migration
 from etcd_component.plan.adoption import pending
 from etcd_component.preview import zones
@@ -24,9 +24,8 @@ from etcd_component.preview.changes import (
     timers,
     unfinished_destroy,
 )
-from etcd_component.state import given
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 NO_CHANGES = "No changes to members, settings, certificates, users or roles"
 
@@ -39,7 +38,7 @@ class Summary(NamedTuple):
 
 
 def planned(
-    previous: LastUpdate,
+    previous: StackRecord,
     clusters: Sequence[Cluster],
     desired_monitor: Monitor | None,
     leaving: Sequence[str],
@@ -56,7 +55,7 @@ def planned(
     sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=cluster.name, parts=join("; ", parts))
         for cluster in clusters
-        if (parts := [*_of_cluster(previous, cluster, now, up_to_date)])
+        if (parts := [*_of_cluster(previous.cluster(cluster.name), cluster, now, up_to_date)])
     ]
     if {cluster.name for cluster in clusters} & {*migration.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
@@ -71,7 +70,8 @@ def planned(
     if not has_changes:
         sentences.append(f"{NO_CHANGES}.")
         if any(
-            user.password and given.password(previous, cluster.name, user.name) is None
+            user.password
+            and previous.cluster(cluster.name).access.given_passwords.get(user.name) is None
             for cluster in clusters
             for user in cluster.all_users
         ):
@@ -80,7 +80,7 @@ def planned(
 
 
 def _of_cluster(
-    previous: LastUpdate, cluster: Cluster, now: datetime, up_to_date: Collection[str]
+    previous: ClusterRecord, cluster: Cluster, now: datetime, up_to_date: Collection[str]
 ) -> Iterator[str]:
     if adopting := pending(previous, cluster):
         yield from adoption.changes(previous, cluster, adopting)
@@ -90,11 +90,11 @@ def _of_cluster(
     yield from instances.moving(previous, cluster)
     yield from instances.lost(previous, cluster)
     yield from instances.joining(previous, cluster)
-    if not previous.members(cluster.name):
+    if not previous.members:
         return
     yield from timers.backup_first(previous, cluster)
     if ca_renewal.replaces_expired(previous, cluster):
-        yield f"{ca_renewal.fault(previous, cluster)}: the data is kept"
+        yield f"{ca_renewal.fault(previous)}: the data is kept"
     yield from certificates.authorities(previous, cluster)
     yield from certificates.certificates(previous, cluster, now)
     yield from certificates.revocations(previous, cluster)
@@ -109,20 +109,19 @@ def _of_cluster(
     yield from _settings(previous, cluster)
 
 
-def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def _settings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Settings that take effect with a later update."""
     # `protect=True` on the component is the safeguard too, and the inventory does not show it.
-    by_option = previous.is_protected(resource_types.CLUSTER, cluster.name)
-    if cluster.name in previous.protected and not (cluster.settings.safeguard or by_option):
+    by_option = previous.has_protect_option
+    if previous.protected and not (cluster.settings.safeguard or by_option):
         yield Text("{etcd_safeguard} is turned off")
-    members = previous.installed(cluster.name)
+    members = previous.installed
     if any(member.removes_data != cluster.settings.rm_data for member in members):
         action = "deleted" if cluster.settings.rm_data else "kept"
         yield Text(
             "from now on, the data of removed members is {action} ({etcd_rm_data})", action=action
         )
-    record = cluster_record(previous, cluster.name)
-    guarded = [member for member in members if record.of(member.name).has_guard]
+    guarded = [member for member in members if member.has_guard]
     keeps = cluster.settings.final_snapshot
     if cluster.settings.rm_data and any(
         member.removes_data and member.final_snapshot != keeps for member in guarded
@@ -131,7 +130,7 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
             "a destroy now keeps {keeps} final snapshot ({etcd_final_snapshot})",
             keeps="a" if keeps else "no",
         )
-    claims = (record.of(member.name).claim for member in members)
+    claims = (member.claim for member in members)
     removals = (claim.uninstall_removes for claim in claims if claim)
     if any(("software" in removed) != cluster.settings.rm_pkg for removed in removals):
         action = "removed" if cluster.settings.rm_pkg else "kept"
@@ -143,10 +142,10 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         yield Text("from now on, etcd's archive must have another checksum ({etcd_archive_sha256})")
 
 
-def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
+def _is_another_checksum(previous: ClusterRecord, cluster: Cluster) -> bool:
     # An installed binary is not downloaded again: this matters for new members and repairs.
     settings = cluster.settings
-    binaries = (applied_to(previous, each).binary for each in cluster.present)
+    binaries = (previous.of(each.name).binary for each in cluster.present)
     return any(
         binary.checksums != settings.archive_sha256
         for binary in binaries

@@ -6,26 +6,24 @@ from typing import Any
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
-from etcd_component.plan.access import recorded
 from etcd_component.render import desired_state
 from etcd_component.render.backup import guarded
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.records.cluster import ClusterRecord
 
 
-def backup_first(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def backup_first(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """A sentence if a backup is taken before everything else."""
-    if ca_renewal.has_expired(previous, cluster):
+    if ca_renewal.has_expired(previous):
         return
-    changes = (applied_to(previous, voter).backed_up_before for voter in cluster.voters)
+    changes = (previous.of(voter.name).backed_up_before for voter in cluster.voters)
     former = next((change for change in changes if change is not None), "")
     if cluster.settings.backup and former not in {"", guarded(cluster)}:
         yield "a backup is taken first"
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about the backups and the rule of an existing cluster, if they change."""
-    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    before, after = previous.declared, desired_state.cluster_document(cluster)
     yield from _backups(before.get("backup") or {}, after["backup"])
     yield from _defrag(before.get("defrag") or {}, after.get("defrag") or {})
 

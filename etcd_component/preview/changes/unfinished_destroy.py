@@ -8,24 +8,24 @@ from etcd_component.etcd_api import quorum
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import restore
 from etcd_component.preview.changes.phrases import located, sentence
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
 
 _TAKEN_BACK = "an unfinished destroy is taken back"
 
 
-def uninstalled(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+def uninstalled(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """The declared instances whose nodes the destroy has uninstalled."""
-    if not previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY not in previous.under_way:
         return []
     return [each for each in previous.joining(cluster) if each.name in previous.instances]
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about the members that are left, and about those that were uninstalled."""
-    if not previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY not in previous.under_way:
         return
-    members, gone = previous.present(cluster.name), uninstalled(previous, cluster)
+    members, gone = previous.present, uninstalled(previous, cluster)
     kept = [each.name for each in cluster.present if each.name in members]
     is_restored = restore.pending(previous, cluster) is not None
     if kept and not is_restored:
@@ -46,15 +46,13 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     elif not members:
         yield f"{again} as a new, empty cluster"
     else:
-        yield again + _without_data(previous, cluster, gone)
+        yield again + _without_data(previous, gone)
 
 
-def _without_data(previous: LastUpdate, cluster: Cluster, gone: list[Instance]) -> str:
+def _without_data(previous: ClusterRecord, gone: list[Instance]) -> str:
     """What members whose data was deleted need, while the cluster still lists them."""
-    members = previous.present(cluster.name)
-    voters = [
-        name for name in members if not cluster_record(previous, cluster.name).of(name).is_learner
-    ]
+    members = previous.present
+    voters = [name for name in members if not previous.of(name).is_learner]
     absent = [each for each in gone if not each.learner]
     if len(voters) < quorum.quorum(len(voters) + len(absent)):
         return Text(

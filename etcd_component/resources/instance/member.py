@@ -16,8 +16,8 @@ from etcd_component.render.desired_state import SCHEMA
 from etcd_component.resources import ordering
 from etcd_component.resources.instance import Instance, files
 from etcd_component.resources.instance.steps import Steps
-from etcd_component.resources.recorded_login import Scripts
-from etcd_component.state import applied, machines
+from etcd_component.resources.steering import Scripts
+from etcd_component.shared.operations.operations import Operation
 
 
 def join(
@@ -78,7 +78,7 @@ def _may_be_founded(steps: Steps) -> bool:
     cluster with the same ID.
     """
     previous, cluster = steps.context.previous, steps.cluster
-    has_survivors = previous.is_partly_destroyed(cluster.name) and previous.present(cluster.name)
+    has_survivors = Operation.DESTROY in previous.under_way and previous.present
     return not (adoption.of(previous, cluster) or has_survivors)
 
 
@@ -92,7 +92,7 @@ def remove(
     steps, context = through.steps, through.steps.context
     options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
     # Once a lost member is removed, a node that has not joined yet must not try it again.
-    is_done = reason == "lost" and applied.has_proof_of_removal(context.previous, name)
+    is_done = reason == "lost" and context.previous.of(name).has_proof_of_removal
     # The peers at the time of the removal do not matter later.
     ignored = ["*" if is_done else "create"]
     return steps.machine.run(
@@ -163,7 +163,7 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
 def _resource_ids(steps: Steps) -> Any:
     """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
     ids = steps.model.node.resource_ids
-    recorded = machines.ids(steps.context.previous, steps.model.name)
+    recorded = steps.context.previous.of(steps.model.name).resource_ids
     if pulumi.runtime.is_dry_run() and ids != recorded:
         return pulumi.Output.from_input(pulumi.UNKNOWN)
     return sorted(filter(None, ids))

@@ -15,8 +15,7 @@ from etcd_component.resources import agent_delivery, clock, left_behind, orderin
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import unfinished_destroy
 from etcd_component.resources.instance.steps import Steps
-from etcd_component.resources.recorded_login import Scripts
-from etcd_component.state import machines
+from etcd_component.resources.steering import Scripts
 
 
 def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
@@ -29,6 +28,7 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         ignore_changes=None if is_corrected else ["create"],
         protect=steps.is_protected and not is_corrected,
     )
+    previous = steps.context.previous
     return agent_delivery.claim(
         steps.machine,
         model.name,
@@ -37,7 +37,7 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         options=lambda needed: steps.after([*needed, *after]),
         more=ordering.after(unfinished_destroy.guard_again(steps), own),
         generation=steps.generation,
-        continues=model.name if machines.has_moved(steps.context.previous, model) else "",
+        continues=previous.of(model.name).claim if previous.has_moved(model) else None,
     )
 
 
@@ -45,16 +45,15 @@ def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
     """The subject of commands; RunError for a member that contradicts its origin."""
     model, previous = steps.model, steps.context.previous
     name, wanted = resource_names.origin(model.name), origin.origin(model)
-    is_edited = previous.is_stashed(name) and previous.stashed(name) != wanted
+    is_edited = previous.of(model.name).origin not in (None, wanted)
     recorded = persisted_value(
-        previous,
         name,
         wanted,
         permanent=steps.is_permanent or not is_edited,
         opts=pulumi.ResourceOptions(parent=steps.parent),
     )
 
-    has_moved = machines.has_moved(previous, model)
+    has_moved = previous.has_moved(model)
 
     def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
         if not model.lost and (error := origin.refusal(model, first, has_moved=has_moved)):
@@ -82,7 +81,7 @@ def _scripts(
     ]
     previous = steps.context.previous
     names = [("--cert-name", name) for name in model.cert_names]
-    if machines.has_moved(previous, model):
+    if previous.has_moved(model):
         desired += [("--moved-to", model.node.address), *steps.move, *names]
         names = []
         if former := moves.expects_data_from(previous, model, steps.context.restored):
@@ -163,8 +162,7 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
     """
     model, previous = steps.model, steps.context.previous
-    names = previous.names(resource_types.DATA_DIRECTORY)
-    recorded = [each for each in names if each.startswith(f"{model.name}: ")]
+    recorded = previous.of(model.name).data_notices
     machine = f" on {resource_names.without_separator(model.node.address)}"
     if address_is_output and not any(f"{machine}, " in each for each in recorded):
         # A saved plan has every name, but not the address of a new machine. Later updates keep the

@@ -13,23 +13,21 @@ from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import cluster_record
+from etcd_component.state.records.cluster import ClusterRecord
 
 Options = Sequence[str | Sequence[str]]
 """Flags of the agent, or flags with their values."""
 
 
-def _to_run_again(previous: LastUpdate, model: Instance) -> Sequence[Step]:
+def _to_run_again(previous: ClusterRecord, model: Instance) -> Sequence[Step]:
     """The steps whose work may be undone, although none of their inputs changes."""
-    record = cluster_record(previous, model.cluster)
-    applied = record.of(model.name)
+    applied = previous.of(model.name)
     # Guarding a node again empties the fence's list, which only the guard itself brings back.
-    guard: Sequence[Step] = ("guard",) if Operation.DESTROY in record.under_way else ()
+    guard: Sequence[Step] = ("guard",) if Operation.DESTROY in previous.under_way else ()
     # A removal deletes the configuration's step first, and the uninstall also deletes the upload.
     # Once an update has declared the instance again, its removal looks like a join.
     removals = {Operation.DESTROY, Operation.SHRINK, Operation.GROW}
-    if applied.config is None and record.under_way & removals:
+    if applied.config is None and previous.under_way & removals:
         return "login", "agent", "node", *guard
     # A reverted edit gives the rollout its former inputs again.
     return ("rollout", *guard) if applied.has_other_files else guard
@@ -45,7 +43,6 @@ class Steps:
         self.cluster = context.cluster
         self.machine = Machine(
             model.node,
-            previous,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
@@ -145,6 +142,6 @@ class Steps:
         A whole cluster may be replaced in one edit.
         """
         declared = {instance.name for instance in self.cluster.instances}
-        recorded = self.context.previous.peer_urls(self.cluster.name)
+        recorded = self.context.previous.peer_urls
         leaving = [f"{name}={url}" for name, url in recorded.items() if name not in declared]
         return ",".join(filter(None, [self.cluster.peers_of(self.model), *leaving]))

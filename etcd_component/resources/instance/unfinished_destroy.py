@@ -20,8 +20,6 @@ from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import machines
-from etcd_component.state.record import applied_to, cluster_record
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
@@ -31,12 +29,12 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
     stays in the state afterwards, and runs again only after another unfinished destroy.
     """
     model, context = steps.model, steps.context
-    previous, applied = context.previous, applied_to(context.previous, model)
-    if previous.is_partly_destroyed(model.cluster):
-        is_unguarded = model.name in previous.present(model.cluster)
+    previous, applied = context.previous, context.previous.of(model.name)
+    if Operation.DESTROY in previous.under_way:
+        is_unguarded = model.name in previous.present
     else:
         # If the first update never finished, only the node knows whether it has a member.
-        is_new = Operation.CREATE in cluster_record(previous, model.cluster).under_way
+        is_new = Operation.CREATE in previous.under_way
         is_unguarded = is_new and applied.claim is not None and not applied.has_guard
     if model.lost or not is_unguarded:
         steps.freeze("reguard")
@@ -62,15 +60,15 @@ def leave(
     Raises RunError if the state does not show how to reach one.
     """
     previous, cluster = context.previous, context.cluster
-    if not previous.is_partly_destroyed(cluster.name):
+    if Operation.DESTROY not in previous.under_way:
         return []
     done: list[pulumi.Resource] = []
     for name in previous.leaving(cluster):
-        login = machines.claimed_with(previous, name)
+        login = previous.of(name).claimed_with
         if login is None:
             raise pulumi.RunError(render(_unknown_login(name), cluster.terms))
         node = Node(previous.instances[name].address, login)
-        machine = Machine(node, previous, NODE_PROGRAM, lost=False, terms=cluster.terms)
+        machine = Machine(node, NODE_PROGRAM, lost=False, terms=cluster.terms)
         command = machine.run(
             resource_names.of_step(name, "leave"),
             create=context.owner.apply(partial(_leave_line, machine, cluster.name, name)),

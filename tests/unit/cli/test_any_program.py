@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component import by_cluster
 from etcd_component.cli import destroy, outputs, update
-from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
+from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.observe import dependents, logins
@@ -16,11 +16,13 @@ from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state import last_update
-from etcd_component.state.clusters import clusters
+from etcd_component.state.clusters import clusters, exports
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.values import as_secret, revealed
 from tests.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
+from tests.unit.exported import stack_of
 from tests.unit.recording import cluster, recorded
 from tests.unit.test_release_0_2 import STATE
 
@@ -78,7 +80,7 @@ def test_outputs_shows_the_exports_without_the_passphrase(monkeypatch, capsys):
 
 
 def test_the_state_gives_instances_and_backups(state):
-    found, _ = clusters(state)
+    found, _ = clusters(from_export(state, resource_types.CLUSTER), exports(state))
     assert found.instances == MODEL.instances
     assert (found.settings.install, found.settings.quota_bytes) == ("package", 1 << 30)
     assert stores(found.settings.backup) == stores(BACKUP)
@@ -87,7 +89,12 @@ def test_the_state_gives_instances_and_backups(state):
 
 def test_kinds_of_clients_of_release_0_2_come_from_outputs_or_permissions(recording, state):
     def kinds():
-        return [client.kind for client in next(clusters(state)).settings.clients]
+        return [
+            client.kind
+            for client in next(
+                clusters(from_export(state, resource_types.CLUSTER), exports(state))
+            ).settings.clients
+        ]
 
     resources = state["deployment"]["resources"]
     for resource in resources:
@@ -124,7 +131,11 @@ def test_relogin_takes_flags_and_leaves_other_resources_alone(state, tmp_path, c
         assert "--ssh-" in capsys.readouterr().err
     key.write_text(PRIVATE_KEY)
     _, (after,) = run("relogin", "prod", "--ssh-user", "ops", "--ssh-key", key, state=state)
-    login = next(clusters(after)).instances[0].node.login
+    login = (
+        next(clusters(from_export(after, resource_types.CLUSTER), exports(after)))
+        .instances[0]
+        .node.login
+    )
     before = MODEL.instances[0].node.login
     assert login == replace(before, user="ops", sudo=True, private_key=PRIVATE_KEY)
     assert after["deployment"]["resources"][-1] == FOREIGN
@@ -180,7 +191,7 @@ def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
     assert run("destroy", "prod", "--yes", "--all", state=STATE) == (1, [])
     assert "etcd is protected" in capsys.readouterr().err
-    assert destroy.by_hand(last_update.parse(STATE), "etcd-2", "a") == (
+    assert destroy.by_hand(stack_of(last_update.parse(STATE)), "etcd-2", "a") == (
         "  etcd-2 on a, data in /data/etcd\n"
         "    etcd-node uninstall --cluster etcd --name etcd-2 --remove-data --remove-software --yes"
     )
@@ -203,7 +214,9 @@ def test_up_passes_options_on_and_says_how_to_connect(state, capsys, monkeypatch
 
 
 def test_preflight_judges_round_trips_by_the_recorded_timing_and_learners(state):
-    assert dict(timing_flags(next(clusters(state)))) == {
+    assert dict(
+        timing_flags(next(clusters(from_export(state, resource_types.CLUSTER), exports(state))))
+    ) == {
         "--heartbeat-interval": "250",
         "--election-timeout": "5000",
         "--learner": "etcd-2",

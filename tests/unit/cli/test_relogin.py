@@ -7,10 +7,10 @@ from unittest import mock
 
 import pytest
 
-from etcd_component.cli.relogin import logins_in, rewrite
+from etcd_component.cli.relogin import logins_in
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, User
-from etcd_component.state import last_update
+from etcd_component.state import editing, last_update
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import login_of, revealed
 from tests.unit.cli.stacks import run, state_of
@@ -64,7 +64,7 @@ def test_relogin_changes_the_login_of_all_commands_and_nothing_else(
     first = again(cluster(1), LastUpdate())
     deployment = deployment_of(first)
 
-    done = rewrite(deployment, lambda _: today)
+    done = editing.rewrite_logins(deployment, lambda _: today)
 
     logins = logins_of(first, deployment)
     former = logins.pop("etcd-1-login")
@@ -79,20 +79,20 @@ def test_relogin_supports_a_user_called_login_and_skips_lost_nodes() -> None:
     model = cluster(1, users=(User("app-login", ()),))
     today = dataclasses.replace(model.instances[0].node.login, private_key=OTHER_KEY)
     deployment = deployment_of(again(model, LastUpdate()))
-    rewrite(deployment, lambda _: today)
+    editing.rewrite_logins(deployment, lambda _: today)
     user = "etcd-user-app-login"
     (of_user,) = (each for each in deployment["resources"] if each["urn"].endswith(f"::{user}"))
     assert login_of(of_user["inputs"]) == today
     for resource in deployment["resources"]:
         resource["retainOnDelete"] = True
-    assert rewrite(deployment, lambda _: None) == (0, [])
+    assert editing.rewrite_logins(deployment, lambda _: None) == (0, [])
 
 
 def test_a_host_that_is_not_in_the_inventory_is_reported() -> None:
     model = cluster(2)
     deployment = deployment_of(again(model, LastUpdate()))
     before = json.dumps(deployment)
-    done = rewrite(deployment, logins_in(Configuration((cluster(1),), ())))
+    done = editing.rewrite_logins(deployment, logins_in(Configuration((cluster(1),), ())))
     assert done == (0, ["10.10.10.11"])
     assert json.dumps(deployment) == before
 

@@ -9,7 +9,7 @@ from etcd_component import inventory
 from etcd_component.inventory.arguments.loading import UNKNOWN, load_arguments
 from etcd_component.inventory.values import age_keys
 from etcd_component.model.errors import InvalidValue
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
 
 PASSPHRASE = "correct horse battery staple"
 RECIPIENT = "age1ugfh6qx9uff90tnne7ux2zft9nkstqat5tsaefwe5znxmuxwua6qjkmy4r"
@@ -90,5 +90,5 @@ def test_arguments_derive_a_known_passphrase_once(derived, passphrase, runs):
         "backup": {"passphrase": passphrase},
         "restore": {"from": "latest", "number": 1, "passphrase": passphrase},
     }
-    load_arguments("etcd", values, {}, previous=LastUpdate(), offline=True)
+    load_arguments("etcd", values, {}, previous=StackRecord(), offline=True)
     assert len(derived) == runs

@@ -34,7 +34,7 @@ from etcd_component.plan import root_password
 from etcd_component.resources.args import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.conftest import PRIVATE_KEY
-from tests.unit.exported import export
+from tests.unit.exported import export, stack_of
 from tests.unit.recording import record
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA=="
@@ -56,7 +56,7 @@ def environ(context, tmp_path):
 def load(environ):
     def run(previous=NEW, **values):
         values = as_mapping({"nodes": [node()], "ssh": SSH, **values})
-        return load_arguments("etcd", values, environ, previous=previous)
+        return load_arguments("etcd", values, environ, previous=stack_of(previous))
 
     return run
 
@@ -107,7 +107,7 @@ def test_an_argument_does_what_its_parameter_does(name, load, environ):
     ssh = SshArgs(private_key=PRIVATE_KEY, host_key_checking=False)
     assert outcome(
         lambda: load(nodes=[node(2, host_key=None), second], ssh=ssh, **cluster)
-    ) == outcome(lambda: inventory.load(settings.get, environ, previous=NEW))
+    ) == outcome(lambda: inventory.load(settings.get, environ, previous=stack_of(NEW)))
 
 
 def test_all_errors_come_at_once_and_name_their_arguments(refused):
@@ -273,14 +273,17 @@ def test_an_unknown_input_of_a_new_cluster_gets_a_placeholder(load):
 def test_the_monitor_keeps_its_machine_while_that_is_unknown(load, environ):
     clusters = load().clusters
     values = {"host": "10.0.0.9", "listen": "10.0.0.9:8000", "host_key": HOST_KEY, "ssh": SSH}
-    plan = load_monitor(values, clusters, environ, previous=NEW)
+    plan = load_monitor(values, clusters, environ, previous=stack_of(NEW))
     assert "`exporter_port=2381`" in plan.warnings[0]
     previous = parse(export(record(*clusters, monitor=plan.monitor), revealed=True))
     unknown = dict.fromkeys(values, UNKNOWN)
-    assert load_monitor(unknown, clusters, environ, previous=previous).monitor == plan.monitor
-    assert len(load_monitor(unknown, clusters, environ, previous=NEW).placeholders) == 4
+    assert (
+        load_monitor(unknown, clusters, environ, previous=stack_of(previous)).monitor
+        == plan.monitor
+    )
+    assert len(load_monitor(unknown, clusters, environ, previous=stack_of(NEW)).placeholders) == 4
     with pytest.raises(InvalidInventory, match=r"1\. ssh_port: 0 is not"):
-        load_monitor({**values, "ssh_port": 0}, clusters, environ, previous=NEW)
+        load_monitor({**values, "ssh_port": 0}, clusters, environ, previous=stack_of(NEW))
 
 
 @pytest.mark.parametrize("field", ["passphrase", "identity"])
@@ -294,7 +297,7 @@ def test_the_review_refuses_another_root_password_but_not_an_unknown_one(load):
     previous = parse(export(record(*load(root_password="old").clusters), revealed=True))
 
     def refusals(**values):
-        return [*root_password.refusals(previous, load(previous, **values).clusters)]
+        return [*root_password.refusals(stack_of(previous), load(previous, **values).clusters)]
 
     (error,) = refusals(root_password="new")
     assert "raise `root_password_generation` to 2" in in_argument_terms(error.fix)
@@ -325,7 +328,9 @@ def test_no_value_causes_a_traceback(shape, environ):
     for part in ({name: value} for name in shape.arguments for value in junk):
         with contextlib.suppress(InvalidInventory):
             if shape is table.MONITOR:
-                load_monitor({"host": "a", **part}, (), environ, previous=NEW, offline=True)
+                load_monitor(
+                    {"host": "a", **part}, (), environ, previous=stack_of(NEW), offline=True
+                )
             else:
                 values = {"nodes": [node()], **AROUND[shape.name](part)}
-                load_arguments("etcd", values, environ, previous=NEW, offline=True)
+                load_arguments("etcd", values, environ, previous=stack_of(NEW), offline=True)

@@ -13,7 +13,7 @@ from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import recording
 from tests.unit.conftest import PRIVATE_KEY
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, stack_of, state_after
 
 NEWER = releases.with_sums(releases.published(), f"{'c' * 64}  etcd-v3.6.90-linux-amd64.tar.gz")
 
@@ -35,7 +35,7 @@ def versions_in(registered):
 @pytest.fixture
 def loaded(read, context):
     def load(previous, **variables):
-        newer = replace(context, checksums=NEWER, previous=previous)
+        newer = replace(context, checksums=NEWER, previous=stack_of(previous))
         (model,), warnings = read(inventory(**variables), context=newer)
         return model, "\n".join(warnings)
 

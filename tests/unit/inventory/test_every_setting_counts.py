@@ -17,7 +17,7 @@ from etcd_component.inventory.stack_config import SETTINGS, with_configuration
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.testing import EtcdMocks
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.recording import record, recorded
 from tests.unit.resources.test_adopted_settings import FORMER, KEYLESS, adopted
 
@@ -45,7 +45,7 @@ def tree(vars_, host=()):
 
 def load(vars_, host=(), environ=(), previous=None, **settings):
     get = {"inventory": tree(vars_, host), **settings}.get
-    return inventory.load(get, dict(environ), offline=True, previous=previous)
+    return inventory.load(get, dict(environ), offline=True, previous=stack_of(previous))
 
 
 def check(base, path, value):

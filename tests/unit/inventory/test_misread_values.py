@@ -11,7 +11,7 @@ from etcd_component import inventory
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import state_after
+from tests.unit.exported import stack_of, state_after
 from tests.unit.recording import recorded
 
 pytestmark = pytest.mark.usefixtures("context")
@@ -30,7 +30,7 @@ def loaded(tmp_path):
 def inline(text, **settings):
     previous = settings.pop("previous", None)
     get = {"inventory": yaml.safe_load(text), **settings}.get
-    return inventory.load(get, {}, offline=True, previous=previous)
+    return inventory.load(get, {}, offline=True, previous=stack_of(previous))
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from dev.bench.inventories import FILE, write
 from etcd_component import inventory
 from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.state.last_update import UNKNOWN
+from etcd_component.state.records.stack import UNAVAILABLE
 
 HOST = "etcd:\n  hosts:\n    a:\n      etcd_seq: 1\n"
 VARS = HOST + "  vars:\n    "
@@ -84,7 +84,7 @@ def test_settings_and_arguments_are_reported_without_it(of_files, tmp_path, mist
 
     def of_arguments(**values):
         values = {"nodes": [{"address": "a", "seq": 1}], **values}
-        return messages(load_arguments, "etcd", values, {}, previous=UNKNOWN)
+        return messages(load_arguments, "etcd", values, {}, previous=UNAVAILABLE)
 
     root = fields("etcd_root_password")
     assert "all.yml: etcd_root_password" in of_files(HOST, {"group_vars/all.yml": json.dumps(root)})

@@ -8,11 +8,11 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import resource_types
 from etcd_component.observe import machines
 from etcd_component.plan.replaced_machines import foresee
-from etcd_component.resources import recorded_login
+from etcd_component.resources import steering
 from etcd_component.ssh.probe import Answer
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.machines import history
-from tests.unit.exported import export
+from tests.unit.exported import export, stack_of
 from tests.unit.recording import cluster, recorded
 
 EMPTY = {"output": "no-claim-here\nno-data-here\n"}
@@ -42,9 +42,9 @@ def previous():
 
 def judged(previous, model, *answers, is_preview=False):
     plan = Configuration((model,), ())
-    asked = zip(machines.to_ask(plan, previous), answers, strict=False)
+    asked = zip(machines.to_ask(plan, stack_of(previous)), answers, strict=False)
     answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
-    return machines.judge(plan, previous, answered, is_preview=is_preview)
+    return machines.judge(plan, stack_of(previous), answered, is_preview=is_preview)
 
 
 def assert_says(messages, expected):
@@ -66,7 +66,7 @@ def assert_says(messages, expected):
     ],
 )
 def test_a_preview_foresees_replacements(previous, model, warning, error):
-    found = foresee(previous, [model])
+    found = foresee(stack_of(previous), [model])
     assert_says(found.warnings, warning)
     assert_says(found.errors, error)
 
@@ -105,17 +105,21 @@ def test_a_machine_that_boots_fails_no_preview():
 )
 def test_only_a_rejoin_drops_the_pinned_key(previous, change, pinned):
     (instance,) = on("a", **change).instances
-    assert history(previous, instance.node.address, instance).host_key == pinned
+    assert stack_of(previous).history(instance.node.address, instance).host_key == pinned
 
 
 @pytest.mark.parametrize("is_personal", [True, False])
 def test_a_key_that_the_program_gives_replaces_the_recorded_one(previous, is_personal):
     command = previous.step("etcd-1", "node")
     today = replace(command.login, private_key="another", is_personal=is_personal)
-    assert bool(recorded_login.recorded(command, today)) is is_personal
+    assert bool(steering.interchangeable(command.login, today)) is is_personal
 
 
 def test_encrypted_pins_allow_no_first_use():
     model = on("a")
     (instance,) = model.instances
-    assert not history(parse(export(recorded(model))), instance.node.address, instance).is_complete
+    assert (
+        not from_export(export(recorded(model)))
+        .history(instance.node.address, instance)
+        .is_complete
+    )

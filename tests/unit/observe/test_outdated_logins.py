@@ -11,6 +11,7 @@ from etcd_component.state import last_update
 from etcd_component.state.values import login_of
 from tests.unit.cli.stacks import state_of
 from tests.unit.cli.test_relogin import relogin_result
+from tests.unit.exported import stack_of
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.resources.test_recorded_login import OTHER_KEY, as_logged_in
 
@@ -36,7 +37,7 @@ def refusal(exported, model, clusters=None):
     previous = last_update.parse(exported)
     registered = recorded(model, before=previous).commands
     today = [each.node.login for each in model.present]
-    return outdated_logins.refusal(previous, registered, today, clusters)
+    return outdated_logins.refusal(stack_of(previous), registered, today, clusters)
 
 
 def test_a_deleted_line_names_relogin_and_passes_after_it(change):

@@ -18,7 +18,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.recording import cluster, record, recorded
 
 NOW, HOUR, DAY = 1_797_600_000, 3600, 86400
@@ -58,7 +58,7 @@ def find(monkeypatch, tmp_path):
 
         monkeypatch.setattr(nodes, "run_agent", run_agent)
         model = cluster(3, restore=wanted, **{"backup": Backup(), **settings})
-        located = locate(previous or formed(), model, tmp_path)
+        located = locate(record_of(previous or formed()), model, tmp_path)
         return located and located[0].settings.restore
 
     return search
@@ -177,4 +177,4 @@ def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_bega
     model = cluster(3, backup=Backup(), restore=chosen)
     begun = state_after(recorded(model, before=formed(), owner="ours"), without="etcd-restored")
     model = cluster(3, backup=Backup(), restore=LATEST)
-    assert "at revision 77" in next(changes(begun, model, datetime.now().astimezone()))
+    assert "at revision 77" in next(changes(record_of(begun), model, datetime.now().astimezone()))

@@ -5,6 +5,7 @@ import pytest
 from etcd_component.observe import running_etcd
 from etcd_component.state import last_update
 from etcd_component.status.inspection import Inspection
+from tests.unit.exported import record_of
 from tests.unit.running import declared, found
 
 FIRST = last_update.parse({"version": 3, "deployment": {}})
@@ -37,6 +38,6 @@ def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
 
     monkeypatch.setattr(running_etcd, "_connect", connect)
     monkeypatch.setattr(running_etcd, "inspect", inspect)
-    warning = running_etcd.warning(FIRST, declared(**variables))
+    warning = running_etcd.warning(record_of(FIRST), declared(**variables))
     assert (len(asked), bool(warning)) == (logins, warns)
     assert ("`etcd-cluster inspect 10.0.0.1 10.0.0.2 10.0.0.3`" in warning) == warns

@@ -7,6 +7,7 @@ import pytest
 from etcd_component.observe import absent
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.state.last_update import parse
+from tests.unit.exported import record_of
 from tests.unit.plan.test_absent import LOW, RAISED, marked, members
 from tests.unit.plan.test_revocations import declared, up
 from tests.unit.recording import cluster
@@ -26,7 +27,7 @@ from tests.unit.recording import cluster
 def test_only_the_removal_of_a_client_goes_on_without_it(monkeypatch, edited, down, left_out):
     previous = parse(up(declared(3)))
     monkeypatch.setattr(absent, "_is_up", lambda instance: instance.name != down)
-    assert marked(absent.with_absent_marked(previous, edited)) == left_out
+    assert marked(absent.with_absent_marked(record_of(previous), edited)) == left_out
 
 
 @pytest.mark.parametrize(("stopped", "left_out"), [((2,), ["etcd-2"]), ((2, 3), [])])
@@ -39,4 +40,4 @@ def test_a_higher_quota_does_not_wait_for_a_disk(monkeypatch, stopped, left_out)
     monkeypatch.setattr(absent, "_is_up", lambda _: True)
     monkeypatch.setattr(absent, "_members", lambda *_: members(*stopped))
     monkeypatch.setattr(absent.nodes, "inspect", inspect)
-    assert marked(absent.with_absent_marked(previous, RAISED)) == left_out
+    assert marked(absent.with_absent_marked(record_of(previous), RAISED)) == left_out

@@ -5,10 +5,11 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import InvalidInventory
+from etcd_component.model import resource_names
 from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.changes import planned_changes
 from etcd_component.shared.observation.member import ObservedMember
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.observed import answering
 from tests.unit.recording import cluster, record, recorded
 
@@ -35,40 +36,47 @@ def marked(model):
 
 
 def test_machines_are_asked_for_a_higher_quota_only(previous):
-    assert len(absent.to_ask(previous, RAISED)) == 5
-    assert absent.to_ask(previous, cluster(5, quota_bytes=LOW, log_level="warn")) == []
+    assert len(absent.to_ask(record_of(previous), RAISED)) == 5
+    assert absent.to_ask(record_of(previous), cluster(5, quota_bytes=LOW, log_level="warn")) == []
 
 
 def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
     for quota in (LOW, HIGH):
-        model = absent.left_out(previous, RAISED, ["etcd-2"], members(2, quota=quota))
+        model = absent.left_out(record_of(previous), RAISED, ["etcd-2"], members(2, quota=quota))
         assert marked(model) == ["etcd-2"]
-    assert planned_changes(previous, model).restarts == ["etcd-1", "etcd-3", "etcd-4", "etcd-5"]
+    assert planned_changes(record_of(previous), model).restarts == [
+        "etcd-1",
+        "etcd-3",
+        "etcd-4",
+        "etcd-5",
+    ]
     assert "leaves out etcd-2" in next(absent.warnings(model))
 
 
 def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
-    assert marked(absent.left_out(previous, RAISED, ["etcd-2"], members())) == []
-    assert marked(absent.left_out(previous, RAISED, [], members(2))) == []
+    assert marked(absent.left_out(record_of(previous), RAISED, ["etcd-2"], members())) == []
+    assert marked(absent.left_out(record_of(previous), RAISED, [], members(2))) == []
 
 
 def test_no_other_restart_leaves_a_machine_out(previous):
     other = cluster(5, quota_bytes=LOW, log_level="warn")
-    assert marked(absent.left_out(previous, other, ["etcd-2"], members(2))) == []
+    assert marked(absent.left_out(record_of(previous), other, ["etcd-2"], members(2))) == []
 
 
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
     with pytest.raises(InvalidInventory, match=r"(?s)etcd-2 does not answer.*start.*etcd_lost"):
-        absent.left_out(previous, RAISED, ["etcd-2", "etcd-3"], members(2, 3))
+        absent.left_out(record_of(previous), RAISED, ["etcd-2", "etcd-3"], members(2, 3))
 
 
 def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):
     rotating = replace(RAISED, settings=replace(RAISED.settings, ca_trusted=(1, 2)))
-    model = absent.left_out(previous, rotating, ["etcd-2"], members(2))
+    model = absent.left_out(record_of(previous), rotating, ["etcd-2"], members(2))
     run = record(model, before=previous)
     remote = [each for each in run.resources.values() if each.type.startswith("command:remote")]
     frozen = {each.name for each in remote if "*" in each.ignore_changes}
     assert frozen == {each.name for each in remote if each.name.startswith("etcd-2-")}
     stashes = {name for kind, name in run.resources if kind.endswith("Stash")}
-    assert ca_rotation.certified(model) in stashes
-    assert ca_rotation.trusted(model) not in stashes
+    assert "etcd-certified" in stashes
+    assert (
+        resource_names.ca_step("etcd", ca_rotation.trusted_labels(model), "trusted") not in stashes
+    )

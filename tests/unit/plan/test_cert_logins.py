@@ -13,7 +13,8 @@ from etcd_component.preview.changes import access
 from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export
+from etcd_component.state.records.stack import StackRecord
+from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import interrupted
 from tests.unit.recording import cluster, recorded
 
@@ -44,7 +45,9 @@ def exported(**settings):
 
 def errors(state, **settings):
     clusters = [cluster(3, **settings)]
-    found = refused_edits.overriding(state, clusters) or refused_edits.of_updates(state, clusters)
+    found = refused_edits.overriding(stack_of(state), clusters) or refused_edits.of_updates(
+        stack_of(state), clusters
+    )
     return [*map(str, found)]
 
 
@@ -120,6 +123,7 @@ def test_each_certificate_of_a_new_clusters_own_ca_needs_the_mark(pem, count):
 
 def test_the_ca_of_a_failed_creation_is_not_reused():
     outputs = {(resource_types.CA_CERTIFICATE, generated_ca("etcd", 1)): {"certPem": ORDINARY}}
+    outputs[resource_types.CLUSTER, "etcd"] = {}
     assert "put 2 in its place" in errors(LastUpdate(outputs=outputs), cert_logins=True)[0]
     assert errors(LastUpdate(outputs=outputs), **ON) == []
 
@@ -130,7 +134,7 @@ def test_the_ca_of_a_failed_creation_is_not_reused():
 )
 def test_prepare_names_the_next_step(done, step):
     model = cluster(3, **ROTATION[done], cert_logins="prepare")
-    (warning,) = cert_logins.warnings(parse(exported(**ROTATION[done])), model)
+    (warning,) = cert_logins.warnings(record_of(parse(exported(**ROTATION[done]))), model)
     assert step in warning
 
 
@@ -138,7 +142,7 @@ def test_the_preview_speaks_of_the_client_and_not_of_its_user():
     state = parse(exported(**ON, clients=(TOOL,)))
 
     def said(*clients):
-        return [*access.changes(state, cluster(3, **ON, clients=clients))]
+        return [*access.changes(record_of(state), cluster(3, **ON, clients=clients))]
 
     assert said(TOOL) == []
     assert said() == ["client tool is removed"]
@@ -157,7 +161,7 @@ def test_two_clusters_cannot_share_a_ca_for_logins(second, count):
         cluster(1, name, cert_logins=True, ca_cert=pem, ca_key="KEY")
         for name, pem in (("prod", FOR_LOGINS), ("test", second))
     ]
-    assert len(refused_edits.overriding(LastUpdate(), clusters)) == count
+    assert len(refused_edits.overriding(StackRecord(), clusters)) == count
 
 
 def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.plan import fencing
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.state.last_update import Command
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.recording import cluster, recorded
 
 
@@ -15,7 +15,7 @@ from tests.unit.recording import cluster, recorded
 def previous():
     """etcd-1 and etcd-2 were lost when the cluster was restored from etcd-3."""
     state = state_after(recorded(cluster(3)))
-    command = Command("", {"update": "join \\\n --restored 1"}, "")
+    command = Command("", {"update": "join \\\n --restored 1"}, "joined [etcd-node join done]")
     changed = dict.fromkeys(("etcd-1-lost", "etcd-2-lost", "etcd-3-member"), command)
     return replace(state, commands={**state.commands, **changed})
 
@@ -27,26 +27,31 @@ def declared(*hosts):
 
 
 def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):
-    (error,) = fencing.problems(previous, declared({"rejoin": 1}, {}, {}), 1)
+    (error,) = fencing.problems(record_of(previous), declared({"rejoin": 1}, {}, {}), 1)
     assert "set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (" in str(error)
-    assert not list(fencing.problems(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
-    assert not list(fencing.problems(previous, declared({}, {}, {}), 0))
+    assert not list(
+        fencing.problems(record_of(previous), declared({"rejoin": 1}, {"lost": True}, {}), 1)
+    )
+    assert not list(fencing.problems(record_of(previous), declared({}, {}, {}), 0))
 
 
 def test_a_member_with_the_restored_data_must_stay(previous):
-    (error,) = fencing.problems(previous, declared({"rejoin": 1}, {"rejoin": 1}), 1)
+    (error,) = fencing.problems(record_of(previous), declared({"rejoin": 1}, {"rejoin": 1}), 1)
     assert "keep etcd-3 in the inventory" in str(error)
 
 
 def test_the_operator_is_told_which_machines_to_fence(previous):
-    (warning,) = fence_warnings(previous, declared({"lost": True}, {}, {}))
+    (warning,) = fence_warnings(record_of(previous), declared({"lost": True}, {}, {}))
     assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")
-    assert not list(fence_warnings(previous, declared({}, {}, {})))
+    assert not list(fence_warnings(record_of(previous), declared({}, {}, {})))
 
 
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):
     model = declared({}, {}, {"lost": True})
-    (error,) = fencing.problems(previous, model, 1)
+    (error,) = fencing.problems(record_of(previous), model, 1)
     assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
     assert "etcd_rejoin" not in str(error)
-    assert [each.name for each in fencing.returning(previous, model, 1)] == ["etcd-1", "etcd-2"]
+    assert [each.name for each in fencing.returning(record_of(previous), model, 1)] == [
+        "etcd-1",
+        "etcd-2",
+    ]

@@ -9,8 +9,9 @@ import pytest
 from etcd_component.model import Cluster
 from etcd_component.plan.origin import refusal
 from etcd_component.plan.removals import refusals
-from etcd_component.state.last_update import UNKNOWN, parse
-from tests.unit.exported import export
+from etcd_component.state.last_update import parse
+from etcd_component.state.records.stack import UNAVAILABLE
+from tests.unit.exported import export, stack_of
 from tests.unit.recording import cluster, node, recorded
 
 ORIGIN = ["10.10.10.10", "/data/etcd", "voter"]
@@ -58,5 +59,5 @@ def test_new_addresses_are_left_to_the_machines() -> None:
         third,
     )
     for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
-        assert refusals(readable, [model]) == []
-    assert refusals(UNKNOWN, [moved]) == []
+        assert refusals(stack_of(readable), [model]) == []
+    assert refusals(UNAVAILABLE, [moved]) == []

@@ -18,10 +18,8 @@ from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import adoption
 from etcd_component.state.last_update import parse
-from etcd_component.state.record import cluster_record
-from tests.unit.exported import export
+from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import EMPTY, begun, exported, interrupted, interrupted_exports
 from tests.unit.recording import NOW, cluster, node, recorded
 
@@ -106,27 +104,29 @@ def update(start, operation):
 
 
 def refusals(previous, model):
-    errors = refused_edits.overriding(previous, [model]) or [
-        *refused_edits.of_updates(previous, [model]),
-        *removal_refusals(previous, [model]),
-        *restore_refusals.problems(previous, model),
+    errors = refused_edits.overriding(stack_of(previous), [model]) or [
+        *refused_edits.of_updates(stack_of(previous), [model]),
+        *removal_refusals(stack_of(previous), [model]),
+        *restore_refusals.problems(record_of(previous), model),
     ]
     return [str(error) for error in errors]
 
 
 def preview(previous, model):
-    leaving = [*removals.leaving(previous, [model])]
-    return planned(previous, [model], None, leaving, datetime.fromtimestamp(NOW, UTC)).text
+    leaving = [*removals.leaving(stack_of(previous), [model])]
+    return planned(
+        stack_of(previous), [model], None, leaving, datetime.fromtimestamp(NOW, UTC)
+    ).text
 
 
 @each_operation
 def test_the_record_names_the_operation_until_it_has_finished(start, operation):
     _, points, finished = update(start, operation)
-    seen = {point: cluster_record(state, "etcd").under_way for point, state in points.items()}
+    seen = {point: record_of(state).under_way for point, state in points.items()}
     assert {operation} in seen.values(), seen
     # The first steps only upload or install, and the last one of a rotation is its restart.
     assert all(under_way <= {operation, Operation.RESTART} for under_way in seen.values()), seen
-    assert cluster_record(finished, "etcd").under_way == set()
+    assert record_of(finished).under_way == set()
 
 
 @each_operation
@@ -144,11 +144,11 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
     model, points, _ = update(start, operation)
     former = STARTS[start] if operation in EDITS else setting(adopt=None)(model)
     for point, state in points.items():
-        is_switched = bool(cluster_record(state, "etcd").serving_restored_data)
-        must_finish = is_switched or adoption.is_pending(state, "etcd")
+        is_switched = bool(record_of(state).serving_restored_data)
+        must_finish = is_switched or record_of(state).adoption.is_pending
         if operation is Operation.PASSWORD_ROTATION:
             # From the last rollout on, the next step may have set the password unrecorded.
-            logins = (state.stdin(f"{name}-rollout") for name in state.members("etcd"))
+            logins = (state.stdin(f"{name}-rollout") for name in record_of(state).members)
             must_finish = all(len(each.splitlines()) == 2 for each in logins)
         assert bool(refusals(state, former)) == must_finish, point
         assert preview(state, former)
@@ -157,8 +157,8 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
 def test_a_member_moves_in_half_an_upgrade_only_once_another_has_the_version():
     model, points, _ = update("created", Operation.UPGRADE)
     moved = EDITS[Operation.MOVE](model)
-    assert [*conflicts.problems(points["after etcd-3-config"], moved)] != []
-    assert [*conflicts.problems(points["after etcd-1-rollout"], moved)] == []
+    assert [*conflicts.problems(record_of(points["after etcd-3-config"]), moved)] != []
+    assert [*conflicts.problems(record_of(points["after etcd-1-rollout"]), moved)] == []
 
 
 def test_the_preview_says_that_a_reverted_restore_is_given_up():
@@ -178,12 +178,12 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
     waiting = set()
     for asked, edit in (EDITS | CURES).items():
         for point, state in points.items():
-            for problem in conflicts.problems(state, edit(model)):
+            for problem in conflicts.problems(record_of(state), edit(model)):
                 waiting.add(asked)
                 assert steps(problem.fix), (point, asked)
             assert preview(state, edit(model))
         # The advice: the same update again, which goes on, and then this edit.
-        assert [*conflicts.problems(finished, edit(model))] == [], asked
+        assert [*conflicts.problems(record_of(finished), edit(model))] == [], asked
     assert waiting == REFUSED.get(operation, set())
 
 
@@ -195,7 +195,7 @@ def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(op
     """A reboot or an unrecorded rollout has loaded them, and no input of the rollout changes."""
     _, points, _ = update("created", operation)
     state = next(each for point, each in points.items() if point.endswith(f"-{step}"))
-    (reached,) = (name for name in NAMES if cluster_record(state, "etcd").of(name).has_other_files)
+    (reached,) = (name for name in NAMES if record_of(state).of(name).has_other_files)
     reverted = recorded(CREATED, before=state)
     runs = [name for name in NAMES if "logging" in reverted.command(f"{name}-rollout").inputs]
     assert runs == [reached]
@@ -217,7 +217,7 @@ def test_a_revert_that_fails_in_turn_leaves_those_rollouts_to_the_next_update(op
     first = next(each for point, each in ends if point.endswith(f"-{step}"))
     state = parse(begun(first, exported(CREATED, first)))
 
-    record = cluster_record(state, "etcd")
+    record = record_of(state)
     (reached,) = (name for name in NAMES if not record.of(name).is_rolled_out)
     assert record.under_way
     assert "logging" in recorded(CREATED, before=state).command(f"{reached}-rollout").inputs

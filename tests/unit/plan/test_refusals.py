@@ -11,8 +11,8 @@ from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.state import last_update
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
-from tests.unit.exported import export, state_after
+from etcd_component.state.last_update import LastUpdate
+from tests.unit.exported import export, record_of, stack_of, state_after
 from tests.unit.recording import cluster, recorded
 
 
@@ -29,7 +29,7 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
 
 
 def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
-    return [str(error) for error in refusals(before, [desired], expected_problems)]
+    return [str(error) for error in refusals(stack_of(before), [desired], expected_problems)]
 
 
 SKIPPED = "etcd changes by one minor version at a time; set etcd_version to a"
@@ -68,7 +68,7 @@ def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     before = state_after(recorded(learner))
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
     assert "etcd-2 is a learner" in refusals
-    (found,) = conflicts.problems(after("3.6.14", 1), cluster(2, version="3.7.1"))
+    (found,) = conflicts.problems(record_of(after("3.6.14", 1)), cluster(2, version="3.7.1"))
     assert found.problem == "etcd-2 cannot join while the same update begins the upgrade"
     assert refusals_of(after("3.6.14", 1), cluster(2, version="3.6.16")) == []
 
@@ -125,7 +125,7 @@ def test_lost_voters_that_are_already_removed_are_not_counted() -> None:
 
 
 def test_without_a_state_nothing_is_refused() -> None:
-    assert refusals_of(UNKNOWN, cluster(3, version="3.7.1")) == []
+    assert refusals_of(None, cluster(3, version="3.7.1")) == []
     assert refusals_of(LastUpdate(), cluster(3, version="3.7.1")) == []
 
 
@@ -153,5 +153,7 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
         return dataclasses.replace(model, instances=instances)
 
     before = state_after(recorded(model_of((1, 2), learner=True)))
-    errors = refusals(before, [model_of(numbers, learner=not promoted)], learner_conflicts)
+    errors = refusals(
+        stack_of(before), [model_of(numbers, learner=not promoted)], learner_conflicts
+    )
     assert len(errors) == refused

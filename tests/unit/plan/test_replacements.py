@@ -10,6 +10,7 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.pulumi_arguments import to_replace
 from etcd_component.plan.replacements import refusals
 from etcd_component.state.last_update import LastUpdate, parse
+from tests.unit.exported import stack_of
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"
 INSTANCE = f"{CLUSTER_URN}etcd-component:index:Instance$command:remote:Command::"
@@ -62,7 +63,7 @@ def state(*more: dict[str, Any]) -> LastUpdate:
     ],
 )
 def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: str) -> None:
-    (error,) = refusals(state(), [pattern])
+    (error,) = refusals(stack_of(state()), [pattern])
     assert problem in str(error)
 
 
@@ -81,17 +82,17 @@ def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: str)
     ],
 )
 def test_a_safe_replacement_is_not_refused(pattern: str) -> None:
-    assert refusals(state(), [pattern]) == ()
+    assert refusals(stack_of(state()), [pattern]) == ()
 
 
 def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
-    (error,) = refusals(state(resource(f"{INSTANCE}etcd-4-node", taint=True)), [])
+    (error,) = refusals(stack_of(state(resource(f"{INSTANCE}etcd-4-node", taint=True))), [])
     assert error.location == "`taint` of etcd-4-node"
 
 
 def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
     urn = f"{CA}/privateKey:PrivateKey::etcd-ca"
-    errors = refusals(state(resource(urn, taint=True)), [])
+    errors = refusals(stack_of(state(resource(urn, taint=True))), [])
     assert f"run `pulumi state untaint '{urn}'`" in str(InvalidInventory(errors))
 
 

@@ -18,7 +18,7 @@ from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
 from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, Resource, parse
-from tests.unit.exported import export, with_client_certificates
+from tests.unit.exported import export, record_of, stack_of, with_client_certificates
 from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
 from tests.unit.recording import cluster, record, serial
 from tests.unit.resources.test_guards import FAILED
@@ -68,16 +68,19 @@ def up(model, before=EMPTY):
 def refused(state):
     """The serial numbers in the revocation list, which all members share."""
     previous = parse(state)
-    (crl,) = {previous.stdin(f"{name}-tls").split()[-1] for name in previous.instances}
+    (crl,) = {previous.stdin(f"{name}-tls").split()[-1] for name in record_of(previous).instances}
     return set(json.loads(base64.b64decode(crl).partition(b": ")[2]))
 
 
 def says(state, model):
-    return [*certificates.revocations(parse(state), model)]
+    return [*certificates.revocations(record_of(parse(state)), model)]
 
 
 def rows(state, model):
-    return [each.need for each in notices(parse(state), model, datetime.now(UTC), is_preview=True)]
+    return [
+        each.need
+        for each in notices(record_of(parse(state)), model, datetime.now(UTC), is_preview=True)
+    ]
 
 
 def of_release_0_4(state):
@@ -124,7 +127,9 @@ def test_an_interrupted_end_holds_whether_it_is_continued_or_undone(edit):
         undone = up(declared(), state)
         assert current(before) in refused(undone), point
         assert current(undone) not in refused(undone), point
-    assert certificates.locked_out_clients(parse(begun(before, after)), declared()) == ["tool"]
+    assert certificates.locked_out_clients(record_of(parse(begun(before, after))), declared()) == [
+        "tool"
+    ]
 
 
 def test_the_update_after_a_change_of_the_login_changes_nothing():
@@ -203,7 +208,7 @@ def test_the_serial_numbers_cannot_be_replaced():
     kind = resource_types.LOCAL_COMMAND
     urn = f"urn:pulumi:s::p::{resource_types.CLIENT}${kind}::etcd:tool:serials-1"
     previous = LastUpdate(resources=(Resource(urn, kind, tainted=False),))
-    (error,) = replacements.refusals(previous, [urn])
+    (error,) = replacements.refusals(stack_of(previous), [urn])
     assert "could not revoke them" in str(error)
 
 

@@ -18,7 +18,8 @@ from etcd_component.resources import observation, run
 from etcd_component.resources import review as reviewing
 from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Installed, Port
 from etcd_component.shared.backups.backup_names import stack_of
-from etcd_component.state import adoption
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
@@ -27,8 +28,8 @@ from etcd_component.status.members import ClusterStatus
 from etcd_component.status.outcome import done
 from etcd_component.status.results import Observation
 from etcd_component.testing import EtcdMocks
-from tests.unit.exported import export
-from tests.unit.recording import record
+from tests.unit.exported import export, record_of
+from tests.unit.recording import record, run_after
 from tests.unit.resources.test_saved_plans import assert_keeps_its_plan
 from tests.unit.resources.test_targeted_runs import awaited
 
@@ -99,7 +100,7 @@ class Site:
             else {address(n): {"etcd_seq": n} for n in hosts},
             "vars": {name: value for name, value in (own | variables).items() if value is not None},
         }
-        context = replace(self._context, previous=self.previous)
+        context = replace(self._context, previous=stack_record(self.previous))
         clusters, _ = self._read({"etcd": group}, context=context)
         self.printed.clear()
         return Review(Configuration(clusters, (), drift=False)).plan.clusters[0]
@@ -132,7 +133,7 @@ def site(read, context, monkeypatch):
     monkeypatch.setattr(reviewing, "sdk", Real)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(inspecting, "inspect", site.inspect)
-    monkeypatch.setattr(run, "current", lambda: run.Run(site.previous))
+    monkeypatch.setattr(run, "current", lambda: run_after(site.previous))
     for level in ("info", "warn"):
         monkeypatch.setattr(pulumi, level, site.printed.append)
     review = site.review
@@ -337,7 +338,7 @@ def test_no_guard_waits_for_another_after_half_a_destroy(site):
     site.up()
     assert "etcd-2-guard" in site.up().command("etcd-3-guard").depends_on
     site.up(without=("access", "declared", "rollout"))
-    assert site.previous.is_partly_destroyed("etcd")
+    assert Operation.DESTROY in record_of(site.previous).under_way
     assert "etcd-2-guard" not in site.up().command("etcd-3-guard").depends_on
 
 
@@ -366,7 +367,7 @@ def test_summary_says_who_was_taken_over(site):
         f"etcd-{seq}-member": 'result v1: {"member": "running"}\nruns [etcd-node join done]'
         for seq in (1, 2, 3)
     }
-    assert done(NEW, site.review(), outputs) == (
+    assert done(record_of(NEW), site.review(), outputs) == (
         "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 were taken over."
     )
 
@@ -408,23 +409,27 @@ def test_the_id_may_be_corrected_until_a_node_is_claimed(site):
     site.up(without=("node", "member", *AFTER_FIRST_MEMBER))
     site.run_on_all(cluster_id=0xABC)
     site.up(etcd_adopt="abc")
-    assert adoption.recorded(site.previous, "etcd").cluster_id == "abc"
+    assert record_of(site.previous).adoption.found.cluster_id == "abc"
 
 
 def test_a_destroy_keeps_the_data_until_it_has_finished(site):
     site.up(without=AFTER_FIRST_MEMBER)
-    (sentence,) = leaving(site.previous)
+    (sentence,) = leaving(stack_record(site.previous))
     assert "are handed back, and keep running with their data" in sentence
-    assert "hand-back" in destroy.by_hand(site.previous, "etcd-2", address(2))
+    assert "hand-back" in destroy.by_hand(stack_record(site.previous), "etcd-2", address(2))
     # From here on, any node may have been told, whatever the state has recorded.
     site.up(without=LAST_STEPS[:3])
-    assert "is deleted" in next(leaving(site.previous))
+    assert "is deleted" in next(leaving(stack_record(site.previous)))
 
 
 def test_a_destroy_does_not_threaten_the_data_of_members_that_were_handed_back(site):
     site.up()
-    assert "members that were handed back keep running" in next(leaving(site.previous))
-    gone, removed = leaving(site.previous, (), {"etcd-1": True, "etcd-2": True, "etcd-3": False})
+    assert "members that were handed back keep running" in next(
+        leaving(stack_record(site.previous))
+    )
+    gone, removed = leaving(
+        stack_record(site.previous), (), {"etcd-1": True, "etcd-2": True, "etcd-3": False}
+    )
     assert gone.endswith("from the state only; they keep running with their data")
     assert "etcd-3 (10.10.10.3) stops; its data in /data/etcd is deleted" in removed
     assert "handed back" not in removed

@@ -22,7 +22,7 @@ from etcd_component.model import (
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.recording import cluster, node, recorded
 
 NOW = datetime(2026, 11, 27, tzinfo=UTC)
@@ -30,7 +30,7 @@ NO_CHANGES = "No changes to members, settings, certificates, users or roles."
 
 
 def summary(before: LastUpdate, *clusters: Cluster, monitor: Monitor | None = None) -> str:
-    return planned(before, clusters, monitor, (), NOW).text
+    return planned(stack_of(before), clusters, monitor, (), NOW).text
 
 
 def after(size: int = 1, **settings: Any) -> LastUpdate:
@@ -130,11 +130,11 @@ def test_removals_are_reported_last() -> None:
     four = dataclasses.replace(
         cluster(2), instances=(*cluster(2).instances, Instance("etcd", 4, node("10.10.10.13")))
     )
-    assert planned(after(3), [four], None, leaving, NOW).text == (
+    assert planned(stack_of(after(3)), [four], None, leaving, NOW).text == (
         "Cluster etcd: etcd-4 (10.10.10.13) joins. Finally, etcd-3 (10.10.10.12) leaves cluster"
         " etcd; its data in /data/etcd is deleted."
     )
-    assert planned(after(3), [cluster(2)], None, leaving, NOW).text == f"{leaving[0]}."
+    assert planned(stack_of(after(3)), [cluster(2)], None, leaving, NOW).text == f"{leaving[0]}."
 
 
 def test_the_removal_of_a_lost_member_is_reported_once() -> None:

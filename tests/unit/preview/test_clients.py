@@ -14,7 +14,7 @@ from etcd_component.model.rbac import NO_KEYS
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, with_client_certificates
+from tests.unit.exported import export, record_of, with_client_certificates
 from tests.unit.preview.test_changes import with_all, with_instance
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.resources.test_review_ca import EXPIRED, OTHER, RENEWED, VALID
@@ -37,7 +37,11 @@ def found(before, after, *, is_preview=True):
     state = LastUpdate()
     if before:
         state = last_update.parse(with_client_certificates(export(recorded(before), revealed=True)))
-    return [*notices(with_real_requests(state), after, datetime.now(UTC), is_preview=is_preview)]
+    return [
+        *notices(
+            record_of(with_real_requests(state)), after, datetime.now(UTC), is_preview=is_preview
+        )
+    ]
 
 
 def replaced(model, first):

@@ -19,12 +19,12 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state import last_update
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Finding, Observation
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.recording import cluster, recorded
 from tests.unit.status.test_status import (
     exported,
@@ -203,11 +203,15 @@ def test_a_change_of_version_is_checked_against_the_running_versions(
 
 def test_planned_changes_follow_from_state_and_inventory() -> None:
     before = state_after(recorded(cluster(3)))
-    assert planned_changes(before, cluster(3)) == PlannedChanges("3.6.14", [], [], [])
-    larger = planned_changes(before, cluster(3, quota_bytes=16 << 30))
+    assert planned_changes(record_of(before), cluster(3)) == PlannedChanges("3.6.14", [], [], [])
+    larger = planned_changes(record_of(before), cluster(3, quota_bytes=16 << 30))
     assert (larger.restarts, larger.quota) == (["etcd-1", "etcd-2", "etcd-3"], 16 << 30)
-    assert planned_changes(before, cluster(4)) == PlannedChanges("3.6.14", [], ["etcd-4"], [])
-    assert planned_changes(before, cluster(2)) == PlannedChanges("3.6.14", [], [], ["etcd-3"])
+    assert planned_changes(record_of(before), cluster(4)) == PlannedChanges(
+        "3.6.14", [], ["etcd-4"], []
+    )
+    assert planned_changes(record_of(before), cluster(2)) == PlannedChanges(
+        "3.6.14", [], [], ["etcd-3"]
+    )
 
 
 # --- observer
@@ -241,7 +245,7 @@ def node_answers(monkeypatch: pytest.MonkeyPatch, observation: Observation) -> d
 def test_all_nodes_are_inspected_with_the_logins_of_the_inventory(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": state}))
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
     (report,) = observer.reports()
     assert {row.name for row in report.rows if row.facts} == {"etcd-1", "etcd-2", "etcd-3"}
     assert observer.problem == ""
@@ -253,9 +257,7 @@ def test_a_node_that_hangs_does_not_delay_a_preview(
     monkeypatch.setattr(drift, "SECONDS", 0.5)
     node_answers["etcd-2"] = lambda: time.sleep(5)
     started = time.monotonic()
-    (report,) = drift.DriftObserver(
-        [cluster(3)], last_update.parse({"deployment": state})
-    ).reports()
+    (report,) = drift.DriftObserver([cluster(3)], from_export({"deployment": state})).reports()
     assert time.monotonic() - started < 2
     findings = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert [finding.member for finding in findings] == ["etcd-2"]
@@ -265,7 +267,7 @@ def test_nodes_may_answer_as_long_as_the_preview_runs(
     node_answers: dict[str, Any], state: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(drift, "SECONDS", 0)
-    state_export = last_update.parse({"deployment": state})
+    state_export = from_export({"deployment": state})
     (model,) = desired.read(state, "test")
 
     def answer_late() -> Facts:
@@ -286,9 +288,7 @@ def test_an_unreachable_node_is_reported_with_the_reason(
         raise InspectionError("connect to host 10.10.10.11: Connection refused")
 
     node_answers["etcd-2"] = refuse
-    (report,) = drift.DriftObserver(
-        [cluster(3)], last_update.parse({"deployment": state})
-    ).reports()
+    (report,) = drift.DriftObserver([cluster(3)], from_export({"deployment": state})).reports()
     (unreachable,) = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert "Connection refused" in unreachable.message
 
@@ -298,7 +298,7 @@ def test_new_nodes_do_not_delay_a_preview(
 ) -> None:
     node_answers["etcd-1"] = lambda: time.sleep(5)
     started = time.monotonic()
-    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": {}}))
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": {}}))
     assert observer.reports() == []
     assert observer.problem == ""
     assert time.monotonic() - started < 2
@@ -307,7 +307,7 @@ def test_new_nodes_do_not_delay_a_preview(
 def test_private_keys_are_deleted_after_the_inspection(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": state}))
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
     directory = Path(observer._directory.name)
     assert directory.stat().st_mode & 0o077 == 0
     observer.reports()

@@ -11,7 +11,7 @@ from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.preview.test_drift import observation, state, with_members_down
 from tests.unit.recording import cluster, recorded
@@ -31,7 +31,9 @@ def previous():
 @pytest.fixture
 def predict(previous, monkeypatch):
     monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-    return lambda seen, model: list(refusals(analyze(seen), planned_changes(previous, model)))
+    return lambda seen, model: list(
+        refusals(analyze(seen), planned_changes(record_of(previous), model))
+    )
 
 
 def with_alarm(seen, kind):
@@ -205,7 +207,9 @@ def test_no_member_restarts_once_another_was_handed_back(observation, previous, 
     report = dataclasses.replace(
         analyze(observation), situation=Situation(hand_back, irreversible=hand_back)
     )
-    (reason,) = refusals(report, planned_changes(previous, RESTARTED), [Operation.RESTART])
+    (reason,) = refusals(
+        report, planned_changes(record_of(previous), RESTARTED), [Operation.RESTART]
+    )
     assert "the former tool has a member again; hand the other members back" in reason
 
 

@@ -23,7 +23,7 @@ from etcd_component.ssh import client
 from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
 from tests.unit import half_done
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import OWNER, cluster, recorded
 from tests.unit.status.test_status import (
@@ -45,7 +45,7 @@ def older():
 
 
 def summary(model):
-    return planned(older(), [model], None, [], datetime.now(UTC)).text
+    return planned(stack_of(older()), [model], None, [], datetime.now(UTC)).text
 
 
 @pytest.fixture
@@ -55,7 +55,9 @@ def restoring(monkeypatch, tmp_path):
 
     def ask(*answers, wanted=LATEST):
         monkeypatch.setattr(nodes, "inspect", lambda _cluster, _data, index: answers[index])
-        return with_progress(older(), cluster(3, backup=Backup(), restore=wanted), tmp_path)
+        return with_progress(
+            record_of(older()), cluster(3, backup=Backup(), restore=wanted), tmp_path
+        )
 
     return ask
 
@@ -69,13 +71,13 @@ def test_a_restore_that_all_nodes_have_done_replaces_nothing_and_needs_no_backup
         " (another needs etcd_restore.number: 4); the current data stays, and only the state is"
         " brought up to date."
     )
-    assert locate(older(), model, tmp_path) is None
+    assert locate(record_of(older()), model, tmp_path) is None
 
 
 @pytest.mark.parametrize("first", [NOT_YET, RESET, "no answer", Facts("", "", "none")])
 def test_a_restore_goes_on_from_the_node_that_serves_its_data(restoring, first):
     model = restoring(first, DONE, NOT_YET)
-    assert seed(older(), model) == "etcd-2"
+    assert seed(record_of(older()), model) == "etcd-2"
     assert "ALL DATA" not in summary(model)
     assert "any data aside and join" in summary(model)
 
@@ -99,7 +101,7 @@ def observation(monkeypatch):
 
 
 def corrected(model, observation):
-    text = remark(state_after(recorded(cluster(3))), model, analyze(observation))
+    text = remark(record_of(state_after(recorded(cluster(3)))), model, analyze(observation))
     return text.removeprefix("cluster etcd: the nodes are ahead of the state: ")
 
 
@@ -153,9 +155,9 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
     previous = points["after etcd-3-config"]
     review = object.__new__(UpdateReview)
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
-    review._previous = previous
+    review._previous = stack_of(previous)
     review._observed = Observed(Configuration((model,), ()), drift=observer)
     text = planned(
-        previous, [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date()
+        stack_of(previous), [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date()
     ).text
     assert text.startswith(f"Cluster etcd: {expected}")

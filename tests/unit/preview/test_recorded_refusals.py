@@ -10,6 +10,7 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.resources import run
 from etcd_component.state import last_update
+from tests.unit.recording import run_after
 
 RECORDED = Path(__file__).parents[2] / "released" / "0.2"
 SECOND, THIRD, NEW = "10.10.10.11", "10.10.10.12", "10.10.10.13"
@@ -19,7 +20,7 @@ SECOND, THIRD, NEW = "10.10.10.11", "10.10.10.12", "10.10.10.13"
 def preview(read, monkeypatch):
     """Review the recorded inventory with these hosts and variables. None deletes a host."""
     previous = last_update.parse(json.loads((RECORDED / "state.json").read_text()))
-    monkeypatch.setattr(run, "current", lambda: run.Run(previous))
+    monkeypatch.setattr(run, "current", lambda: run_after(previous))
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     for level in ("info", "warn"):
         monkeypatch.setattr(pulumi, level, print)

@@ -14,8 +14,9 @@ from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.plan.removals import refusals
 from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.recording import cluster, node, recorded
 
 
@@ -57,7 +58,9 @@ class Removals(NamedTuple):
 
 
 def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
-    return Removals(*(tuple(each(previous, clusters)) for each in (refusals, leaving, safeguards)))
+    return Removals(
+        *(tuple(each(stack_of(previous), clusters)) for each in (refusals, leaving, safeguards))
+    )
 
 
 def refusal_text(result: Removals) -> str:
@@ -114,21 +117,21 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert tuple(leaving(three)) == (
+    assert tuple(leaving(stack_of(three))) == (
         (
             "cluster etcd is destroyed: etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
             " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data);"
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert tuple(leaving(LastUpdate())) == ()
+    assert tuple(leaving(StackRecord())) == ()
 
 
 def test_different_data_directories_are_reported_with_their_nodes() -> None:
     model = etcd({1: 10, 2: 11})
     first, second = model.instances
     elsewhere = dataclasses.replace(first, data_dir="/srv/etcd")
-    (result,) = leaving(after(dataclasses.replace(model, instances=(elsewhere, second))))
+    (result,) = leaving(stack_of(after(dataclasses.replace(model, instances=(elsewhere, second)))))
     assert "their data in /srv/etcd on 10.10.10.10 and /data/etcd on 10.10.10.11 is del" in result
 
 
@@ -209,7 +212,7 @@ def test_a_refused_change_of_a_number_can_be_undone() -> None:
         return resource.name.startswith("etcd-2-") and not resource.name.endswith("-origin")
 
     stale = state_after(recorded(etcd({1: 10, 2: 10})), without=was_not_registered)
-    assert "etcd-2" in stale.instances
+    assert "etcd-2" in stack_of(stale).instances
     assert removals(stale, [etcd({1: 10})]) == Removals()
 
 

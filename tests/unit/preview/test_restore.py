@@ -14,7 +14,7 @@ from etcd_component.plan import conflicts, restore_refusals
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.recording import cluster, recorded
 
 LATEST = Restore(1, backup="latest")
@@ -37,7 +37,7 @@ def cluster_with_restore(
 
 
 def refusal_text(previous: LastUpdate, desired: Cluster) -> str:
-    return " ".join(map(str, refusals(previous, [desired], *RULES)))
+    return " ".join(map(str, refusals(stack_of(previous), [desired], *RULES)))
 
 
 def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
@@ -57,11 +57,11 @@ def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
 
 def test_a_restore_from_a_survivor_is_allowed_without_a_quorum(three: LastUpdate) -> None:
     survivor = cluster_with_restore(Restore(1, survivor="etcd-3"), lost=(1, 2))
-    assert refusals(three, [survivor], expected_problems) == []
+    assert refusals(stack_of(three), [survivor], expected_problems) == []
     without = dataclasses.replace(
         survivor, settings=dataclasses.replace(survivor.settings, restore=None)
     )
-    (error,) = refusals(three, [without], expected_problems)
+    (error,) = refusals(stack_of(three), [without], expected_problems)
     assert "restore the data of a survivor (etcd_restore)" in error.fix
 
 
@@ -134,7 +134,7 @@ def test_an_unusable_file_is_one_error(three, tmp_path, message):
     file = tmp_path / "copied.db"
     desired = cluster(3, restore=Restore(1, file=str(file)), quota_bytes=2 << 20)
     file.write_bytes(FILES[message])
-    (error,) = refusals(three, [desired], *RULES)
+    (error,) = refusals(stack_of(three), [desired], *RULES)
     assert message in str(error)
     # A member's file has no checksum, and preallocated space that does not count.
     file.write_bytes(databases.database() + bytes(2 << 20))
@@ -142,6 +142,12 @@ def test_an_unusable_file_is_one_error(three, tmp_path, message):
 
 
 def test_only_a_restore_from_a_backup_searches_the_nodes(three: LastUpdate, tmp_path: Path) -> None:
-    assert locate(three, cluster(3), tmp_path) is None
-    assert locate(three, cluster_with_restore(Restore(1, survivor="etcd-1")), tmp_path) is None
-    assert locate(three, cluster_with_restore(Restore(1, file="/a/snapshot.db")), tmp_path) is None
+    assert locate(record_of(three), cluster(3), tmp_path) is None
+    assert (
+        locate(record_of(three), cluster_with_restore(Restore(1, survivor="etcd-1")), tmp_path)
+        is None
+    )
+    assert (
+        locate(record_of(three), cluster_with_restore(Restore(1, file="/a/snapshot.db")), tmp_path)
+        is None
+    )

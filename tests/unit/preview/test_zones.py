@@ -9,14 +9,14 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.preview import zones
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.recording import recorded
 from tests.unit.zoned import zoned
 
 
 def warnings(model, before=None, others=()):
     previous = state_after(recorded(before)) if before else LastUpdate()
-    return list(zones.warnings(previous, model, others))
+    return list(zones.warnings(record_of(previous), model, others))
 
 
 @pytest.mark.parametrize("parameter", ["etcd_zone", "etcd_leader_zone"])
@@ -81,7 +81,7 @@ def test_the_summary_describes_a_change_of_zones():
     previous = state_after(recorded(zoned("abc", "a")))
 
     def summary(model):
-        return planned(previous, [model], None, [], datetime.now(UTC)).text
+        return planned(stack_of(previous), [model], None, [], datetime.now(UTC)).text
 
     assert summary(zoned("abc", "a")).startswith("No changes")
     assert summary(zoned("ad-", "d")) == (

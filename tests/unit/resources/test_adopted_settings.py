@@ -16,9 +16,9 @@ from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
 from etcd_component.resources import run
 from etcd_component.shared.protocol.result import Result
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.preview.test_changes import with_all
-from tests.unit.recording import cluster, recorded
+from tests.unit.recording import cluster, recorded, run_after
 
 FORMER, GENERATED = Authority(), Authority()
 KEPT = FORMER.issue_client(days=400)[0]
@@ -62,7 +62,7 @@ def test_a_new_host_joins_although_it_inherits_etcd_repair():
 
 def refusal(previous, size=2, **settings):
     with (
-        mock.patch.object(run, "current", return_value=run.Run(previous)),
+        mock.patch.object(run, "current", return_value=run_after(previous)),
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
         mock.patch("etcd_component.resources.sdk.is_mocked", return_value=True),
     ):
@@ -75,13 +75,19 @@ def refusal(previous, size=2, **settings):
 
 def preview(previous, **settings):
     return planned(
-        previous, [adoption.from_record(previous, cluster(2, **settings))], None, (), NOW
+        stack_of(previous),
+        [adoption.from_record(record_of(previous), cluster(2, **settings))],
+        None,
+        (),
+        NOW,
     ).text
 
 
 def warnings(previous, days=0, **settings):
-    model = adoption.from_record(previous, cluster(2, **settings))
-    return " ".join(adopted_settings.warnings(previous, model, NOW + timedelta(days=days)))
+    model = adoption.from_record(record_of(previous), cluster(2, **settings))
+    return " ".join(
+        adopted_settings.warnings(record_of(previous), model, NOW + timedelta(days=days))
+    )
 
 
 def test_without_the_key_members_get_no_certificate_and_ca_1_issues_the_others():

@@ -15,7 +15,6 @@ from dev.authority import Authority
 from etcd_component.model import Client, Cluster, Node, Permission
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.resources import certificate_expiry
-from etcd_component.state import last_update
 from tests.unit.exported import state_after
 from tests.unit.recording import (
     OWNER,
@@ -871,5 +870,5 @@ def test_the_origin_of_an_instance_is_final_once_it_has_joined(
 
 
 def test_an_origin_is_final_if_the_state_is_unknown() -> None:
-    origin = recorded(cluster(1), before=last_update.UNKNOWN).stash("etcd-1-origin")
+    origin = recorded(cluster(1), before=None).stash("etcd-1-origin")
     assert origin.ignore_changes == ("input",)

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
 from etcd_component.state import last_update
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, record_of, state_after
 from tests.unit.recording import Recording, cluster, node, recorded
 
 INITIAL = cluster(2, safeguard=True)
@@ -144,8 +144,8 @@ def test_a_founder_that_started_but_did_not_join_can_be_corrected() -> None:
         ),
         stdout={"etcd-2-member": STARTED},
     )
-    assert state.instances["etcd-2"].bootstrapping
-    assert not state.is_formed("etcd")
+    assert record_of(state).instances["etcd-2"].bootstrapping
+    assert not record_of(state).is_formed
     recording = recorded(SECOND_MOVED, before=state)
     assert recording.stash("etcd-2-origin").ignore_changes == ()
     assert "etcd-2=https://10.10.10.99:2380" in founders(recording)
@@ -164,7 +164,7 @@ def test_a_founder_that_began_anew_is_not_run_again_for_its_command_line_alone()
     )
     finished = recorded(INITIAL, before=waiting)
     state = last_update.parse(export(finished, revealed=True))
-    assert not state.instances["etcd-2"].bootstrapping
+    assert not record_of(state).instances["etcd-2"].bootstrapping
     again = recorded(INITIAL, before=state).command("etcd-2-member")
     assert again.inputs == finished.command("etcd-2-member").inputs
     # Whenever it does run, it cannot bootstrap.
@@ -178,8 +178,8 @@ def test_a_founder_that_began_anew_is_not_run_again_for_its_command_line_alone()
 def test_a_founder_that_waited_for_others_is_a_member_once_it_is_rolled_out() -> None:
     """The output of its first start stays in the state."""
     state = state_after(recorded(INITIAL), stdout={"etcd-1-member": STARTED})
-    assert state.instances["etcd-1"].joined
-    assert not state.instances["etcd-1"].bootstrapping
+    assert record_of(state).instances["etcd-1"].is_member
+    assert not record_of(state).instances["etcd-1"].bootstrapping
     recording = recorded(
         dataclasses.replace(INITIAL, instances=INITIAL.instances[1:]), before=state
     )

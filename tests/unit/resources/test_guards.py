@@ -2,17 +2,16 @@
 
 import pulumi
 import pytest
-from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.model import Backup, Client, Monitor, Permission, Restore, resource_types
 from etcd_component.preview import removals
 from etcd_component.state import last_update
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.recording import Recording, cluster, node, record, recorded
 
 CLIENTS = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/")),)
 URN = f"urn:pulumi:test::etcd::{resource_types.CLUSTER}::etcd"
-FAILED = {"stdout": UNKNOWN}
+FAILED = {"stdout": None}
 
 
 def protected(recording):
@@ -101,7 +100,7 @@ def test_record_depends_on_a_failed_step_so_that_the_engine_skips_it():
 
 @pytest.mark.parametrize("known", [True, False])
 def test_program_fails_if_a_member_may_leave_after_a_failed_step(known):
-    before = state_after(recorded(cluster(3))) if known else last_update.UNKNOWN
+    before = state_after(recorded(cluster(3))) if known else None
     with pytest.raises(pulumi.RunError, match="no member leaves"):
         record(cluster(2), state={"etcd-2-member": FAILED}, before=before)
 
@@ -136,7 +135,7 @@ def test_new_parent_is_accepted_with_an_alias(alias):
 @pytest.mark.parametrize("keeps", [True, False])
 def test_destroy_announces_its_final_snapshot(keeps):
     recording = recorded(cluster(final_snapshot=keeps))
-    (sentence,) = removals.leaving(state_after(recording))
+    (sentence,) = removals.leaving(stack_of(state_after(recording)))
     assert ("stays in /var/backups/etcd/final" in sentence) is keeps
     assert ("no final snapshot" in sentence) is not keeps
     assert any("/var/backups/etcd/final" in name for _, name in recording.resources) is keeps

@@ -10,6 +10,7 @@ from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.remote_agent import mock_run
 from etcd_component.resources import leader_zone
 from etcd_component.state import clusters
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.saved_plan import SavedPlan
 from tests.unit.exported import export, state_after
@@ -37,7 +38,7 @@ def test_outputs_without_zones_do_not_mention_them():
 
 
 def test_the_command_line_finds_the_zones_in_the_state():
-    (found,) = clusters.clusters({"deployment": exported(zoned("ab-"))})
+    (found,) = clusters.clusters(from_export({"deployment": exported(zoned("ab-"))}), {})
     assert [each.zone for each in found.instances] == ["a", "b", None]
 
 

@@ -12,12 +12,12 @@ from etcd_component.plan import fencing
 from etcd_component.preview import left_behind, removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.left_behind import UNRECORDED
+from etcd_component.state.records.left_behind import UNRECORDED
 from etcd_component.status import desired
 from tests.unit import destroying
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, record_of, stack_of, state_after
 from tests.unit.preview.test_changes import with_instance
-from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.recording import cluster, node, record, recorded, run_after
 from tests.unit.status.test_status import exported
 
 FIRST = Restore(1, "etcd-3", survivor="etcd-3")
@@ -51,7 +51,7 @@ def tidied(restored):
 
 
 def said(previous, model):
-    return " ".join(left_behind.warnings(previous, model))
+    return " ".join(left_behind.warnings(record_of(previous), model))
 
 
 def test_members_that_never_saw_the_lost_machines_learn_of_them(tidied):
@@ -83,7 +83,7 @@ def test_a_restore_on_new_machines_warns_too(whole):
 
 def test_deleted_lines_and_a_destroy_name_the_machines(restored, tidied):
     assert "the stack remembers them" in said(restored, hosts(3))
-    assert NAMED in [*removals.leaving(state_after(tidied))][-1]
+    assert NAMED in [*removals.leaving(stack_of(state_after(tidied)))][-1]
 
 
 def test_other_edits_and_other_clusters_get_no_warning(whole, tidied):
@@ -93,7 +93,7 @@ def test_other_edits_and_other_clusters_get_no_warning(whole, tidied):
 
 def test_the_record_ends_with_a_member_on_the_machine_or_by_hand(tidied):
     def names(previous, model):
-        return [each.name for each in fencing.left_behind(previous, model)]
+        return [each.name for each in fencing.left_behind(record_of(previous), model)]
 
     state = state_after(tidied)
     assert names(state, hosts(1, 3)) == ["etcd-2"]
@@ -118,7 +118,7 @@ def test_taking_back_a_destroy_tells_the_fence_again(tidied):
 
 
 def test_the_review_shows_the_warning(tidied, monkeypatch):
-    shown, current = [], run.Run(state_after(tidied))
+    shown, current = [], run_after(state_after(tidied))
     monkeypatch.setattr(run, "current", lambda: current)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(pulumi, "warn", shown.append)
@@ -129,7 +129,7 @@ def test_the_review_shows_the_warning(tidied, monkeypatch):
 def test_the_status_looks_for_machines_whose_lines_are_deleted(tidied):
     records = export(tidied, without=lambda each: "missed a restore" not in each.name)
     records["deployment"]["resources"] += exported(hosts(3))["resources"]
-    (found,) = desired.formed_clusters(parse(records))
+    (found,) = desired.formed_clusters(stack_of(parse(records)))
     assert [each.name for each in found.left_behind] == ["etcd-1", "etcd-2"]
 
 

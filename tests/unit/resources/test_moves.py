@@ -13,8 +13,7 @@ from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
-from etcd_component.state.machines import history, other_monitor
-from tests.unit.exported import export
+from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import exported, interrupted
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import cluster, node, recorded
@@ -60,14 +59,16 @@ def test_the_next_update_changes_nothing(move):
         assert [first.get(key) for key in ("update", "delete", "triggers")] == [
             second.get(key) for key in ("update", "delete", "triggers")
         ]
-    assert after.instances["etcd-1"].address == NEW
-    assert not moves.unfinished(after, moved())
-    assert history(after, NEW, moved().instances[0]).has_moved
+    assert record_of(after).instances["etcd-1"].address == NEW
+    assert not moves.unfinished(record_of(after), moved())
+    assert stack_of(after).history(NEW, moved().instances[0]).has_moved
 
 
 def test_an_interrupted_move_is_continued(move):
     after = state(move, without=lambda each: each.name == "etcd-1-move")
-    assert "etcd-1 (to 10.10.10.99) moves with its data" in next(instances.moving(after, moved()))
+    assert "etcd-1 (to 10.10.10.99) moves with its data" in next(
+        instances.moving(record_of(after), moved())
+    )
 
 
 def test_a_move_back_is_a_move(move):
@@ -88,7 +89,7 @@ def test_a_reverted_move_runs_the_steps_that_it_had_not_reached(before, move):
 
 
 def test_a_later_rejoin_needs_no_data(move):
-    assert not moves.expects_data_from(state(move), moved(rejoin=1).instances[0], 0)
+    assert not moves.expects_data_from(record_of(state(move)), moved(rejoin=1).instances[0], 0)
 
 
 @pytest.mark.parametrize(
@@ -100,7 +101,9 @@ def test_a_later_rejoin_needs_no_data(move):
     ],
 )
 def test_some_edits_need_an_update_of_their_own(before, model, error):
-    errors = "".join(map(str, refusals(before, [model], moves.problems, conflicts.problems)))
+    errors = "".join(
+        map(str, refusals(stack_of(before), [model], moves.problems, conflicts.problems))
+    )
     assert error in errors if error else not errors
 
 
@@ -113,7 +116,7 @@ def test_a_learner_keeps_its_peer_url_where_etcd_would_call_it_a_voter(edit, ver
     model = with_instance(cluster(2, version=version), 2, learner=True)
     previous = state(recorded(model))
     for seq, expected in ((1, False), (2, is_refused)):
-        errors = refused_edits.of_updates(previous, [with_instance(model, seq, **edit)])
+        errors = refused_edits.of_updates(stack_of(previous), [with_instance(model, seq, **edit)])
         assert ("the learner etcd-2 cannot get another peer URL" in str(errors)) == expected
 
 
@@ -127,9 +130,9 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
     reached = [*points][: [*points].index(announcing)]
     assert "after etcd-2-config" in reached
     for point in reached:
-        assert refused_edits.of_updates(points[point], [model]) == [], point
+        assert refused_edits.of_updates(stack_of(points[point]), [model]) == [], point
         lost = with_instance(model, 2, lost=True, **edit)
-        assert refused_edits.of_updates(points[point], [lost]) == [], point
+        assert refused_edits.of_updates(stack_of(points[point]), [lost]) == [], point
 
 
 @pytest.mark.parametrize(
@@ -145,10 +148,10 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
 )
 def test_the_data_must_be_at_the_new_address(before, output, problem, error):
     plan = Configuration((moved(),), ())
-    (asked,) = machines.to_ask(plan, before)
+    (asked,) = machines.to_ask(plan, stack_of(before))
     owner = before.stashed("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)
-    found = machines.judge(plan, before, {asked: answer}, is_preview=False)
+    found = machines.judge(plan, stack_of(before), {asked: answer}, is_preview=False)
     errors = "".join(map(str, found.errors))
     assert error in errors if error else not errors
 
@@ -156,9 +159,9 @@ def test_the_data_must_be_at_the_new_address(before, output, problem, error):
 def test_a_monitor_on_the_same_machine_is_renamed():
     previous = state(recorded(cluster(1), monitor=Monitor(node("10.10.10.20"))))
     monitor = Monitor(node(NEW))
-    monitor = replace(monitor, former_address=other_monitor(previous, monitor))
+    monitor = replace(monitor, former_address=stack_of(previous).monitor.displaced_by(monitor))
     claim = recorded(cluster(1), monitor=monitor, before=previous).command(f"monitor-{NEW}-node")
     assert claim.aliases == {"monitor-10.10.10.20-node"}
     assert claim.inputs["triggers"] == ["10.10.10.20"]
-    words = [*monitor_changes(previous, monitor, [cluster(1)])]
+    words = [*monitor_changes(stack_of(previous), monitor, [cluster(1)])]
     assert words == [f"The monitor moves to {NEW} with its data."]

@@ -8,8 +8,8 @@ import pytest
 from etcd_component.model import Backup, Restore
 from etcd_component.plan import replacements
 from etcd_component.preview.changes import timers
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
-from tests.unit.exported import state_after
+from etcd_component.state.last_update import LastUpdate
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.recording import cluster, record, recorded
 from tests.unit.resources.test_recorded_login import LOGINS, as_logged_in, state_of
 
@@ -56,8 +56,8 @@ def test_first_edit_backs_up_and_rolls_with_the_usual_command(edited):
 
 
 def test_preview_announces_the_first_backup():
-    assert [*timers.backup_first(state(), UPGRADED)] == ["a backup is taken first"]
-    assert not [*timers.backup_first(state(), MODEL)]
+    assert [*timers.backup_first(record_of(state()), UPGRADED)] == ["a backup is taken first"]
+    assert not [*timers.backup_first(record_of(state()), MODEL)]
 
 
 def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
@@ -68,12 +68,12 @@ def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
 
 
 def test_deferred_backup_may_be_replaced():
-    assert not replacements.refusals(state(), [f"**::{BACKUP}"])
+    assert not replacements.refusals(stack_of(state()), [f"**::{BACKUP}"])
 
 
 def test_cluster_that_may_have_members_is_not_new():
     only_the_id = state_after(created(), without=lambda each: each.name != "etcd-owner")
     assert backs_up_and_rolls(recorded(MODEL, before=only_the_id))
-    assert backs_up_and_rolls(recorded(MODEL, before=UNKNOWN))
+    assert backs_up_and_rolls(recorded(MODEL, before=None))
     restored = cluster(3, backup=Backup(), restore=Restore(1, "latest", backup="latest"))
     assert backs_up_and_rolls(recorded(restored, before=LastUpdate()))

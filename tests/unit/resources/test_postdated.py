@@ -11,7 +11,7 @@ from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.preview.changes.summary import planned
 from tests.expiry import redated
-from tests.unit.exported import state_after
+from tests.unit.exported import stack_of, state_after
 from tests.unit.recording import cluster, node, record, recorded
 from tests.unit.resources.test_review_ca import after, refusal
 
@@ -40,7 +40,7 @@ def validities(recording):
 
 
 def summary(previous, model):
-    return planned(previous, [model], None, [], datetime.now(UTC)).text
+    return planned(stack_of(previous), [model], None, [], datetime.now(UTC)).text
 
 
 @pytest.mark.parametrize(

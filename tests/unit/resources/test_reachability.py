@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 import pytest
 
 from etcd_component.resources import reachability
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.preview.test_changes import with_all
 from tests.unit.recording import cluster, recorded
 
@@ -62,6 +62,6 @@ def test_members_that_answer_are_not_reported(answers: Answers) -> None:
 
 def test_a_preview_asks_at_the_port_that_members_have_now() -> None:
     asked = reachability.before_update(
-        state_after(recorded(cluster(2))), with_all(cluster(3), client_port=2389)
+        record_of(state_after(recorded(cluster(2)))), with_all(cluster(3), client_port=2389)
     )
     assert [each.client_port for each in asked.instances] == [2379, 2379, 2389]

@@ -14,8 +14,8 @@ from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import run
 from tests.expiry import redated
-from tests.unit.exported import state_after
-from tests.unit.recording import cluster, record, recorded
+from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.recording import cluster, record, recorded, run_after
 
 OWN = Authority()
 
@@ -42,7 +42,7 @@ def after_expiry_of_generated(**settings):
 
 def refusal(previous, size=3, **settings):
     with (
-        mock.patch.object(run, "current", return_value=run.Run(previous)),
+        mock.patch.object(run, "current", return_value=run_after(previous)),
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
     ):
         try:
@@ -107,7 +107,9 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
     ],
 )
 def test_preview_describes_it(before, desired, parts):
-    text = planned(after(**before), [cluster(3, **desired)], None, [], datetime.now(UTC)).text
+    text = planned(
+        stack_of(after(**before)), [cluster(3, **desired)], None, [], datetime.now(UTC)
+    ).text
     assert all(part in text for part in parts), text
 
 
@@ -116,8 +118,8 @@ def test_repair_and_rejoin_wait_for_a_valid_ca(counter):
     model = cluster(3, **EXPIRED)
     raised = tuple(replace(instance, **{counter: 1}) for instance in model.instances)
     model = replace(model, instances=raised)
-    assert [*expired_ca.problems(after(**EXPIRED), model)]
-    assert not [*expired_ca.problems(state_after(recorded(model)), model)]
+    assert [*expired_ca.problems(record_of(after(**EXPIRED)), model)]
+    assert not [*expired_ca.problems(record_of(state_after(recorded(model))), model)]
 
 
 def inventory(settings):

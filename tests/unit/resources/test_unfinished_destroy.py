@@ -11,8 +11,8 @@ from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.record import cluster_record
 from tests.unit import destroying
+from tests.unit.exported import record_of, stack_of
 from tests.unit.preview.test_changes import summary, with_instance
 from tests.unit.recording import cluster, node, record, recorded
 from tests.unit.test_release_0_2 import STATE as STATE_OF_0_2
@@ -42,20 +42,20 @@ def failed():
 def test_an_instance_is_a_member_until_its_node_is_uninstalled(states):
     for deleted, state in states.items():
         installed = {each.name for each in THREE.instances if state.step(each.name, "node")}
-        assert state.members("etcd") == installed, deleted
+        assert record_of(state).members == installed, deleted
 
 
 def test_the_destroy_is_under_way_from_the_first_step_of_a_member_to_the_last(states):
     names = [*states]
     for deleted in names[names.index("etcd-3-rollout") :]:
-        assert cluster_record(states[deleted], "etcd").under_way == {Operation.DESTROY}, deleted
+        assert record_of(states[deleted]).under_way == {Operation.DESTROY}, deleted
 
 
 def test_members_of_release_0_2_stay_members_too():
     deleted = ("-access", "-certified", "-rollout", "-member", "-bootstrap", "-tls", "-config")
     resources = STATE_OF_0_2["deployment"]["resources"]
     left = [each for each in resources if not each["urn"].endswith(deleted)]
-    assert parse({"deployment": {"resources": left}}).present("etcd") == [
+    assert record_of(parse({"deployment": {"resources": left}})).present == [
         "etcd-1",
         "etcd-2",
         "etcd-3",
@@ -65,8 +65,8 @@ def test_members_of_release_0_2_stay_members_too():
 def test_a_member_that_has_failed_to_join_is_no_unfinished_destroy():
     steps = {("command:remote:Command", f"etcd-3-{step}") for step in ("member", "rollout")}
     state = destroying.without(created(), steps)
-    assert not state.is_partly_destroyed("etcd")
-    assert state.members("etcd") == {"etcd-1", "etcd-2"}
+    assert Operation.DESTROY not in record_of(state).under_way
+    assert record_of(state).members == {"etcd-1", "etcd-2"}
 
 
 def test_members_stay_members_while_an_update_fails_to_take_the_destroy_back(failed):
@@ -75,7 +75,7 @@ def test_members_stay_members_while_an_update_fails_to_take_the_destroy_back(fai
     state = destroying.without(
         update, {key for key in update.resources if key[1].endswith(unreached)}
     )
-    assert state.members("etcd") == {"etcd-1", "etcd-2", "etcd-3"}
+    assert record_of(state).members == {"etcd-1", "etcd-2", "etcd-3"}
 
 
 @pytest.mark.parametrize("deleted", ["etcd-1-rollout", "etcd-1-member", "etcd-3-guard"])
@@ -98,7 +98,7 @@ def test_a_new_address_moves_the_member_and_uninstalls_nothing(states, deleted):
     ],
 )
 def test_edits_that_would_erase_a_member_are_refused_as_ever(failed, edited, error):
-    assert error in str(removals.refusals(failed, [edited])[0])
+    assert error in str(removals.refusals(stack_of(failed), [edited])[0])
 
 
 def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
@@ -110,7 +110,7 @@ def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
     assert {"etcd-2-member", "etcd-3-member"} <= leave.depends_on
     # That step ends the unfinished destroy, after which no update would make the member leave.
     assert "etcd-1-leave" in update.command("etcd-access").depends_on
-    assert next(leaving(failed, [two])).startswith(f"etcd-1 ({OLD}) leaves cluster etcd")
+    assert next(leaving(stack_of(failed), [two])).startswith(f"etcd-1 ({OLD}) leaves cluster etcd")
 
 
 def test_an_uninstalled_member_whose_line_is_deleted_is_removed_by_another():
@@ -158,7 +158,7 @@ def test_the_preview_of_a_plain_update_names_no_other_change():
 def test_another_version_is_described_and_checked(failed):
     assert "are upgraded from etcd 3.6.14 to 3.7.1" in summary(failed, cluster(3, version="3.7.1"))
     old = destroying.stopped_before(created(cluster(3, version="3.5.33")), "etcd-3-guard")
-    (error,) = refusals(old, [cluster(3, version="3.7.1")], expected_problems)
+    (error,) = refusals(stack_of(old), [cluster(3, version="3.7.1")], expected_problems)
     assert "cannot change etcd 3.5.33 to 3.7.1" in str(error)
 
 
@@ -175,9 +175,9 @@ def test_the_preview_says_what_becomes_of_uninstalled_members(states, deleted, s
 
 
 def test_a_second_destroy_says_that_it_keeps_a_final_snapshot(states):
-    assert "a final snapshot stays" in next(leaving(states["etcd-3-guard"]))
+    assert "a final snapshot stays" in next(leaving(stack_of(states["etcd-3-guard"])))
     without = destroying.stopped_anywhere(created(cluster(1, final_snapshot=False)))
-    assert "no final snapshot is taken" in next(leaving(without["etcd-1-guard"]))
+    assert "no final snapshot is taken" in next(leaving(stack_of(without["etcd-1-guard"])))
 
 
 def test_an_earlier_move_is_not_announced_again():
@@ -188,8 +188,8 @@ def test_an_earlier_move_is_not_announced_again():
 def test_a_user_cannot_be_removed_by_the_update_that_takes_the_destroy_back():
     model = cluster(3, users=(User("app", ()),))
     state = destroying.stopped_before(created(model), "etcd-3-guard")
-    assert refused_edits.of_updates(state, [model]) == []
-    (error,) = refused_edits.of_updates(state, [THREE])
+    assert refused_edits.of_updates(stack_of(state), [model]) == []
+    (error,) = refused_edits.of_updates(stack_of(state), [THREE])
     assert "user app cannot be removed in an update that takes back" in str(error)
 
 
@@ -205,8 +205,8 @@ def only_nodes_left(recording):
 
 def test_members_whose_credentials_are_deleted_are_not_taken_for_a_new_cluster():
     state = only_nodes_left(created())
-    assert cluster_record(state, "etcd").under_way == {Operation.DESTROY}
-    (error,) = refused_edits.overriding(state, [THREE])
+    assert record_of(state).under_way == {Operation.DESTROY}
+    (error,) = refused_edits.overriding(stack_of(state), [THREE])
     assert "has deleted root's password from the state, but not uninstalled etcd-1," in str(error)
 
 
@@ -232,9 +232,9 @@ def test_the_nodes_give_up_a_restore_whose_steps_the_destroy_has_deleted():
 
 def test_an_outdated_login_is_named_before_a_member_is_to_leave(failed, monkeypatch):
     monkeypatch.setattr(logins, "problem", lambda _: "Permission denied (publickey)")
-    assert outdated_logins.refusal_to_leave(failed, THREE, []) == ""
+    assert outdated_logins.refusal_to_leave(stack_of(failed), THREE, []) == ""
     two = replace(THREE, instances=THREE.instances[1:])
-    assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(failed, two, [])
+    assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(stack_of(failed), two, [])
 
 
 def test_a_node_that_may_be_uninstalled_gets_the_agent_and_its_claim_again(states, failed):

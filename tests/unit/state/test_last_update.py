@@ -4,41 +4,38 @@ import dataclasses
 
 from etcd_component.model import Cluster
 from etcd_component.state import last_update
-from tests.unit.exported import export, state_after
+from etcd_component.state.decoding.stack import from_export
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.recording import cluster, recorded
 
 
+def record_after(recording, **how):
+    return stack_of(state_after(recording, **how))
+
+
 def test_instances_are_read_from_the_state() -> None:
-    previous = state_after(recorded(cluster(3)))
+    previous = record_after(recorded(cluster(3)))
     assert previous.available
-    assert previous.protected == set()
+    assert not previous.cluster("etcd").protected
     assert sorted(previous.instances) == ["etcd-1", "etcd-2", "etcd-3"]
-    assert previous.instances["etcd-2"] == last_update.RecordedInstance(
-        name="etcd-2",
-        cluster="etcd",
-        address="10.10.10.11",
-        data_dir="/data/etcd",
-        joined=True,
-        bootstrapping=False,
-        contacted=True,
-        removes_data=True,
-        lost=False,
-        final_snapshot=True,
-        protected=False,
-    )
+    second = previous.instances["etcd-2"]
+    assert (second.name, second.cluster) == ("etcd-2", "etcd")
+    assert (second.address, second.data_dir) == ("10.10.10.11", "/data/etcd")
+    assert all((second.is_member, second.is_claimed, second.removes_data, second.final_snapshot))
+    assert not any((second.bootstrapping, second.lost, second.protected))
 
 
 def test_an_instance_whose_update_was_interrupted_has_not_joined() -> None:
-    assert not state_after(recorded(cluster(3)), without="-3-member").instances["etcd-3"].joined
-    cut_off = state_after(
+    assert not record_after(recorded(cluster(3)), without="-3-member").instances["etcd-3"].is_member
+    cut_off = record_after(
         recorded(cluster(3)), without=lambda resource: resource.name.endswith(("-member", "-node"))
     )
-    assert not cut_off.instances["etcd-3"].contacted
+    assert not cut_off.instances["etcd-3"].is_claimed
     assert not cut_off.instances["etcd-3"].removes_data
 
 
 def test_whether_data_is_deleted_follows_from_the_command_in_the_state() -> None:
-    assert not state_after(recorded(cluster(1, rm_data=False))).instances["etcd-1"].removes_data
+    assert not record_after(recorded(cluster(1, rm_data=False))).instances["etcd-1"].removes_data
 
 
 def test_lost_and_protected_instances_are_marked() -> None:
@@ -46,8 +43,8 @@ def test_lost_and_protected_instances_are_marked() -> None:
     first, second = model.instances
     lost = dataclasses.replace(second, lost=True)
     model = dataclasses.replace(model, instances=(first, lost))
-    previous = state_after(recorded(model))
-    assert previous.protected == {"etcd"}
+    previous = record_after(recorded(model))
+    assert previous.cluster("etcd").protected
     assert previous.instances["etcd-1"].protected
     assert not previous.instances["etcd-2"].protected
     assert previous.instances["etcd-2"].lost
@@ -55,9 +52,9 @@ def test_lost_and_protected_instances_are_marked() -> None:
 
 
 def test_instances_belong_to_their_parent_and_not_to_a_name_prefix() -> None:
-    previous = state_after(recorded(cluster(2, "etcd"), cluster(1, "etcd-2x")))
-    assert [instance.name for instance in previous.of_cluster("etcd")] == ["etcd-1", "etcd-2"]
-    assert [instance.name for instance in previous.of_cluster("etcd-2x")] == ["etcd-2x-1"]
+    previous = record_after(recorded(cluster(2, "etcd"), cluster(1, "etcd-2x")))
+    assert [*previous.cluster("etcd").instances] == ["etcd-1", "etcd-2"]
+    assert [*previous.cluster("etcd-2x").instances] == ["etcd-2x-1"]
     assert {instance.cluster for instance in previous.instances.values()} == {"etcd", "etcd-2x"}
 
 
@@ -65,8 +62,8 @@ def test_instances_are_ordered_by_number() -> None:
     model = cluster(2)
     tenth = dataclasses.replace(model.instances[0], seq=10)
     model = dataclasses.replace(model, instances=(tenth, model.instances[1]))
-    previous = state_after(recorded(model))
-    assert [instance.name for instance in previous.of_cluster("etcd")] == ["etcd-2", "etcd-10"]
+    previous = record_after(recorded(model))
+    assert [*previous.cluster("etcd").instances] == ["etcd-2", "etcd-10"]
 
 
 def test_a_command_is_read_without_its_secrets() -> None:
@@ -86,16 +83,17 @@ def test_resources_pending_deletion_are_ignored() -> None:
     for resource in state["deployment"]["resources"]:
         if resource["urn"].endswith("::etcd-2-member"):
             resource["delete"] = True
-    assert not last_update.parse(state).instances["etcd-2"].joined
+    assert not from_export(state).instances["etcd-2"].is_member
 
 
 def test_all_registered_instances_are_read_back() -> None:
     models: list[Cluster] = [cluster(2), cluster(1, "other", rm_data=False)]
-    previous = state_after(recorded(*models))
+    previous = record_after(recorded(*models))
     for model in models:
-        assert [
-            recorded_instance.name for recorded_instance in previous.of_cluster(model.name)
-        ] == [instance.name for instance in model.instances]
+        assert [*previous.cluster(model.name).instances] == [
+            instance.name for instance in model.instances
+        ]
         assert {
-            recorded_instance.address for recorded_instance in previous.of_cluster(model.name)
+            recorded_instance.address
+            for recorded_instance in previous.cluster(model.name).instances.values()
         } == {instance.node.address for instance in model.instances}

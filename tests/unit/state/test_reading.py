@@ -9,8 +9,8 @@ import pytest
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import backend, last_update, reading
-from etcd_component.state.record import cluster_record
+from etcd_component.state import backend, reading
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.values import as_secret
 from tests.unit.recording import cluster, recorded
 
@@ -22,6 +22,11 @@ def of_type(state, kind):
 
 
 def read(state=STATE, *, may_export=True):
+    record, _ = read_all(state, may_export=may_export)
+    return record
+
+
+def read_all(state, *, may_export):
     answer = {
         each["urn"]: {"type": each["type"], "outputs": each.get("outputs")}
         for each in state["deployment"]["resources"]
@@ -48,8 +53,8 @@ def test_engine_and_export_give_the_same_members(monkeypatch):
     monkeypatch.setenv("PULUMI_CONFIG", "secrets")
     monkeypatch.setattr(backend, "export_state", lambda _, **how: calls.append(how) or STATE)
     previous = read()
-    assert previous.instances == last_update.parse(STATE).instances
-    assert previous.protected == {"etcd"}
+    assert previous.instances == from_export(STATE).instances
+    assert previous.cluster("etcd").protected
     assert not calls[0]["secrets"]
     assert "PULUMI_CONFIG" not in calls[0]["environment"]
 
@@ -58,7 +63,7 @@ def test_options_of_a_namesake_in_another_backend_are_not_taken(monkeypatch):
     other = copy.deepcopy(STATE)
     of_type(other, resource_types.PRIVATE_KEY)[0]["outputs"]["publicKeyPem"] = "another"
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: other)
-    assert not read().protected
+    assert not read().cluster("etcd").protected
 
 
 @pytest.mark.parametrize("error", [ReportedError("no login"), PermissionError()])
@@ -71,18 +76,19 @@ def test_without_an_export_the_options_come_from_the_component(monkeypatch, erro
     component = recorded(cluster(3, safeguard=True)).resources[resource_types.CLUSTER, "etcd"]
     of_type(state, resource_types.CLUSTER)[0]["outputs"] = component.outputs
     previous = read(state)
-    assert previous.instances == last_update.parse(STATE).instances
-    assert previous.protected == {"etcd"}
+    assert previous.instances == from_export(STATE).instances
+    assert previous.cluster("etcd").protected
 
 
 def test_certificates_depend_on_their_keys():
-    exported = {each["urn"]: each for each in of_type(STATE, resource_types.CERTIFICATE)}
-    resources = read(may_export=False).exported.values()
-    certificates = [each for each in resources if each["type"] == resource_types.CERTIFICATE]
+    state = copy.deepcopy(STATE)
+    for each in of_type(state, resource_types.PRIVATE_KEY):
+        each["outputs"]["privateKeyPem"] = each["urn"]
+    certificates = read(state, may_export=False).cluster("etcd").pki.certificates
+    exported = of_type(state, resource_types.CERTIFICATE)
     assert len(certificates) == len(exported) > 0
-    for each in certificates:
-        (key,) = each["dependencies"]
-        assert key in exported[each["urn"]]["dependencies"]
+    for each in exported:
+        assert certificates[each["urn"].rpartition("::")[2]].private_key in each["dependencies"]
 
 
 def test_secrets_stay_secret_and_whole_numbers_whole():
@@ -90,17 +96,16 @@ def test_secrets_stay_secret_and_whole_numbers_whole():
     stash = of_type(state, resource_types.STASH)[0]
     signature = {key: value for key, value in as_secret("").items() if key != "plaintext"}
     stash["outputs"] = {"output": signature | {"value": [1.0]}}
-    previous = read(state, may_export=False)
+    _, inputs = read_all(state, may_export=False)
     name = stash["urn"].rpartition("::")[2]
-    marked = previous.marked_output(resource_types.STASH, name, "output")
-    assert (marked, previous.stashed(name)) == (as_secret([1]), None)
+    assert inputs.stashes[name] == as_secret([1])
 
 
 def test_output_that_a_transform_has_made_secret_still_shows_the_members():
     state = copy.deepcopy(STATE)
     for each in of_type(state, resource_types.COMMAND):
         each["outputs"]["stdout"] = as_secret(each["outputs"].get("stdout"))
-    assert last_update.parse(state).instances == last_update.parse(STATE).instances
+    assert from_export(state).instances == from_export(STATE).instances
 
 
 def test_members_of_a_retained_cluster_are_not_lost():
@@ -108,7 +113,7 @@ def test_members_of_a_retained_cluster_are_not_lost():
     for each in state["deployment"]["resources"]:
         each["retainOnDelete"] = True
     of_type(state, resource_types.CLUSTER)[0]["outputs"]["options"] = {"retainOnDelete": ["etcd-2"]}
-    instances = last_update.parse(state).of_cluster("etcd")
+    instances = from_export(state).instances.values()
     assert [each.name for each in instances if each.lost] == ["etcd-2"]
 
 
@@ -120,5 +125,5 @@ def test_a_program_sees_a_half_done_removal_in_the_order_of_the_export(monkeypat
     left = [each for each in resources if each["urn"].endswith(("Instance::etcd-3", "etcd-3-node"))]
     state = {"deployment": {"resources": others + left}}
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: state)
-    assert cluster_record(read(state), "etcd").under_way == {Operation.SHRINK}
-    assert cluster_record(read(state, may_export=False), "etcd").under_way == {Operation.GROW}
+    assert read(state).cluster("etcd").under_way == {Operation.SHRINK}
+    assert read(state, may_export=False).cluster("etcd").under_way == {Operation.GROW}

@@ -13,7 +13,7 @@ from etcd_component.resources.instance.steps import Steps
 from etcd_component.shared.io import output
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import formats, last_update, results
-from tests.unit.exported import export, state_after
+from tests.unit.exported import export, record_of, state_after
 from tests.unit.recording import cluster, node, record, recorded
 
 LAST = "a sentence [etcd-node join done]"
@@ -114,7 +114,7 @@ def test_an_unknown_result_is_an_unknown_format(line, problem):
 def test_a_waiting_founder_has_not_joined(member):
     stdout = {"etcd-1-member": Result(member=member).encode() + LAST}
     state = state_after(recorded(cluster(1)), without="-rollout", stdout=stdout)
-    assert state.instances["etcd-1"].joined == (member != "waiting")
+    assert record_of(state).instances["etcd-1"].is_member == (member != "waiting")
 
 
 def test_a_state_may_mix_results_with_steps_of_release_0_2():

@@ -34,7 +34,7 @@ from etcd_component.status.situation import admitted
 from tests.unit import destroying
 from tests.unit.agent.test_table_cells import ON_NODES
 from tests.unit.cli.test_defrag_command import fake, run, state_of
-from tests.unit.exported import state_after
+from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.plan import test_cert_logins as logins
 from tests.unit.plan import test_pairs as pairs
 from tests.unit.preview.test_drift import observation, state
@@ -67,17 +67,17 @@ def make_both_edits(cell, _):
     other, edit = cell.row.when[0], EDITS.get(cell.asked)
     start = "adopted" if other is Op.ADOPTION else "created"
     if cell.stage in {Stage.BEGINNING, Stage.SAME_UPDATE} and edit and other in EDITS:
-        yield from conflicts.problems(healthy(), edit(EDITS[other](pairs.CREATED)))
+        yield from conflicts.problems(record_of(healthy()), edit(EDITS[other](pairs.CREATED)))
     elif (start, other) in pairs.BEGUN and (edit or cell.asked is Op.REVERT):
         begun, points, _ = pairs.update(start, other)
         for each in points.values():
-            yield from conflicts.problems(each, edit(begun) if edit else pairs.CREATED)
+            yield from conflicts.problems(record_of(each), edit(begun) if edit else pairs.CREATED)
 
 
 @SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=Stage.SAME_UPDATE)
 def remove_a_user_and_change_the_password(*_):
     return conflicts.problems(
-        state_after(recorded(WITH_USER)), cluster(3, root_password_generation=2)
+        record_of(state_after(recorded(WITH_USER))), cluster(3, root_password_generation=2)
     )
 
 
@@ -90,20 +90,20 @@ def end_logins_and_add_a_ca(*_):
 def edit_after_half_a_destroy(cell, _):
     edit = EDITS.get(cell.asked, pairs.setting(users=()))
     return conflicts.problems(
-        destroying.stopped_before(created(WITH_USER), "etcd-3-guard"), edit(WITH_USER)
+        record_of(destroying.stopped_before(created(WITH_USER), "etcd-3-guard")), edit(WITH_USER)
     )
 
 
 @SCENES.of([Op.DESTROY], Op.REVERT, stage=Stage.IRREVERSIBLE)
 def update_without_credentials(*_):
-    return refused_edits.overriding(only_nodes_left(created()), [cluster(3)])
+    return refused_edits.overriding(stack_of(only_nodes_left(created())), [cluster(3)])
 
 
 @SCENES.of([Op.MIGRATION], Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY)
 def remove_in_the_first_update(cell, fixture):
     edit = {Op.SHRINK: pairs.shrink, Op.REMOVE_ACCESS: pairs.setting(users=())}.get(cell.asked)
     clusters = [edit(fixture("model"))] if edit else []
-    return migration.refusals(fixture("previous"), clusters, MONITOR, whole_stack=True)
+    return migration.refusals(stack_of(fixture("previous")), clusters, MONITOR, whole_stack=True)
 
 
 @SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)
@@ -111,8 +111,8 @@ def preview_after_a_hand_back(cell, fixture):
     fixture("monkeypatch").setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
     seen, edited = frozenset(cell.row.when), EDITS[cell.asked](pairs.CREATED)
     report = replace(analyze(fixture("observation")), situation=Situation(seen, irreversible=seen))
-    asked = [each.operation for each in requests.asked(healthy(), edited)]
-    return gates.refusals(report, planned_changes(healthy(), edited), asked)
+    asked = [each.operation for each in requests.asked(record_of(healthy()), edited)]
+    return gates.refusals(report, planned_changes(record_of(healthy()), edited), asked)
 
 
 @SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=Stage.IRREVERSIBLE)

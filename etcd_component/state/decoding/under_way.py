@@ -1,4 +1,4 @@
-"""The operations that updates have begun and not finished, as far as the state shows them. Pure.
+"""The operations that updates have begun and not finished, as far as the state shows them.
 
 A defragmentation and a hand-back leave no trace in the state; only the nodes know of them.
 """
@@ -8,57 +8,56 @@ from collections.abc import Iterator, Mapping
 from etcd_component.etcd_api.versions import minor_of, numbers
 from etcd_component.model import resource_names, resource_types
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state import adoption, release_0_1, root_password
-from etcd_component.state.applied import Applied
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.pki import PkiRecord
 
-_Members = Mapping[str, Applied]
+_Members = Mapping[str, InstanceRecord]
 """The members that are not lost, by name."""
 
 
 def operations(
-    previous: LastUpdate, cluster: str, applied: Mapping[str, Applied], *, is_restoring: bool
+    state: LastUpdate, record: ClusterRecord, *, is_destroying: bool
 ) -> frozenset[Operation]:
-    """What is under way in a cluster whose instances have `applied`."""
-    if release_0_1.is_pending(previous, cluster):
-        return frozenset()  # A converted state has only placeholders for the steps.
+    """What is under way in a cluster, given the rest of its record."""
+    found = {Operation.DESTROY} if is_destroying else set()
+    if record.adoption.is_pending and record.adoption.has_begun:
+        found.add(Operation.ADOPTION)
     # These lack, or have deleted, the steps from which the others are read.
-    if adoption.is_pending(previous, cluster):
-        return frozenset({Operation.ADOPTION} if adoption.has_begun(previous, cluster) else ())
-    if previous.is_partly_destroyed(cluster):
-        return frozenset({Operation.DESTROY})
-    found = {Operation.RESTORE} if is_restoring else set()
-    if not previous.is_stashed(resource_names.record(cluster, "certified")):
-        return frozenset({Operation.CREATE, *found} if previous.installed(cluster) else found)
+    if is_destroying or record.adoption.is_pending or record.is_migrating:
+        return frozenset(found)
+    if record.restoring:
+        found.add(Operation.RESTORE)
+    if not record.pki.is_certified:
+        return frozenset({Operation.CREATE, *found} if record.installed else found)
 
-    members = {name: applied[name] for name in previous.present(cluster)}
-    found |= {*_of_counters(members), *_of_version(previous, members)}
-    if _changes_trust(previous, cluster, members):
+    members = {name: record.of(name) for name in record.present}
+    found |= {*_of_counters(members), *_of_version(members)}
+    if _changes_trust(record.pki, members):
         found.add(Operation.CA_ROTATION)
     # Each of the above changes the rollout too.
     if not found and any(each.rollout and not each.is_rolled_out for each in members.values()):
         found.add(Operation.RESTART)
-    if root_password.is_changing(previous, cluster):
+    if record.access.is_root_changing:
         found.add(Operation.PASSWORD_ROTATION)
-    return frozenset({*found, *_of_membership(previous, cluster)})
+    return frozenset({*found, *_of_membership(state, record)})
 
 
-def _of_membership(previous: LastUpdate, cluster: str) -> Iterator[Operation]:
+def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operation]:
     """A leaving instance loses its steps, just as a joining one lacks them. Their place differs.
 
     The engine lists what an update no longer registered after all that it did register, of which
     the safeguard is the last. If the order is unknown, a member that has left passes for a joining
     one, and an update that does not declare it takes that join back.
     """
-    order = previous.order
-    safeguard = previous.exported.get((resource_types.SAFEGUARD, resource_names.safeguard(cluster)))
-    last = safeguard["urn"] if safeguard else ""
-    left_out = set(order[order.index(last) :]) if last in order else set()
-    for instance in previous.installed(cluster):
-        if previous.exported[resource_types.INSTANCE, instance.name]["urn"] not in left_out:
-            if not instance.joined:
+    last = state.position(resource_types.SAFEGUARD, resource_names.safeguard(record.name))
+    for instance in record.installed:
+        own = state.position(resource_types.INSTANCE, instance.name)
+        if own is None or last is None or own < last:
+            if not instance.is_member:
                 yield Operation.GROW
-        elif previous.step(instance.name, "rollout") is None:
+        elif instance.rollout is None:
             yield Operation.SHRINK
 
 
@@ -77,30 +76,26 @@ def _of_counters(members: _Members) -> Iterator[Operation]:
             yield Operation.REPAIR
 
 
-def _of_version(previous: LastUpdate, members: _Members) -> Iterator[Operation]:
+def _of_version(members: _Members) -> Iterator[Operation]:
     """A version that is only wanted is no change yet: the nodes may have refused it."""
     steps = (step for each in members.values() for step in (each.binary, each.rollout))
     minors = {minor_of(step.version) for step in steps if step and step.version}
     if len(minors) > 1:
-        wanted = {minor_of(_desired(previous, name).get("version", "")) for name in members}
+        wanted = {minor_of(each.declared.version) for each in members.values() if each.declared}
         is_upgrade = max(minors, key=numbers) in wanted
         yield Operation.UPGRADE if is_upgrade else Operation.DOWNGRADE
 
 
-def _changes_trust(previous: LastUpdate, cluster: str, members: _Members) -> bool:
+def _changes_trust(pki: PkiRecord, members: _Members) -> bool:
     """Whether a member lacks the CAs, or the certificate of the CA, that it is to get."""
-    bundle = previous.text_output(resource_types.PKI, cluster, "bundle")
+    bundle = pki.bundle
     has_several = bundle.count("-----BEGIN") > 1
     for name, each in members.items():
         if not (bundle and each.pki):
             continue
         if each.pki.get("ca.crt", "").strip() != bundle.strip():
             return True
-        issued = previous.text_output(resource_types.CERTIFICATE, name, "certPem").strip()
+        issued = pki.certificate(name).pem.strip()
         if has_several and issued and each.pki.get("server.crt", issued).strip() != issued:
             return True
     return False
-
-
-def _desired(previous: LastUpdate, instance: str) -> Mapping[str, str]:
-    return previous.output(resource_types.INSTANCE, instance, "desired") or {}

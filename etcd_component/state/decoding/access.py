@@ -1,0 +1,86 @@
+"""A cluster's passwords, and how far a change of root's has got."""
+
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from etcd_component.model import ROOT, resource_names, resource_types
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.access import AccessRecord
+
+
+def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecord:
+    """`present` are the members that are not lost."""
+    known = _root_passwords(state, cluster)
+    protected = frozenset(
+        number
+        for number in known
+        if state.is_protected(resource_types.STASH, resource_names.root_password(cluster, number))
+    )
+    rollouts = [step.stdin or "" for name in present if (step := state.step(name, "rollout"))]
+    newest = max(known, default=1)
+    # With the safeguard, a change that was taken back leaves its Stash for one more update. An
+    # update that lifts the safeguard looks the same, but has given the password to the members.
+    is_in_use = known.get(newest) and any(json.dumps(known[newest]) in each for each in rollouts)
+    if state.has_safeguard(cluster) and newest not in protected and not is_in_use:
+        newest = 0
+    applied = _passwords(state, resource_names.authentication(cluster)).get(ROOT, "")
+    declared = resource_names.declared_access(cluster)
+    return AccessRecord(
+        prunes=declared in state.commands and state.commands[declared].result.remove,
+        root_passwords=known,
+        protected_generations=protected,
+        applied_root_password=applied,
+        root_generation=_reached_generation(known, newest, applied, rollouts),
+        is_root_changing=bool(applied) and known.get(newest, "") not in {"", applied},
+        generated=frozenset(_generated(state, cluster)),
+        given_passwords=dict(_given(state, cluster)),
+        applied_passwords={
+            user: each for user, each in _passwords(state, declared).items() if user != ROOT
+        },
+    )
+
+
+def _reached_generation(
+    known: Mapping[int, str], newest: int, applied: str, rollouts: Sequence[str]
+) -> int:
+    """The step that sets a password may have run without a record, but only after all rollouts.
+
+    `rollouts` are their inputs. Where secrets are not revealed, nothing shows that one is to come.
+    """
+    wanted = known.get(newest, "")
+    is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
+    # Two generations may have one password, and either of them logs in.
+    if newest and rollouts and not is_behind:
+        return newest - 1 if wanted and known.get(newest - 1) == wanted else newest
+    return min((number for number in known if applied and known[number] == applied), default=0)
+
+
+def _root_passwords(state: LastUpdate, cluster: str) -> dict[int, str]:
+    found = {}
+    for name in state.names(resource_types.STASH, resource_names.root_password(cluster, 1)):
+        if generation := resource_names.root_password_generation(cluster, name):
+            value = state.output(resource_types.STASH, name, "output")
+            password = value.get("password") if isinstance(value, Mapping) else None
+            found[generation] = password if isinstance(password, str) else ""
+    return dict(sorted(found.items()))
+
+
+def _passwords(state: LastUpdate, command: str) -> dict[str, str]:
+    """Those that a Command has set, by user. In its input, root's is followed by the former one."""
+    return dict(reversed(state.credentials(command)))
+
+
+def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[str, int]]:
+    prefix = f"{cluster}-password-"
+    for name in state.names(resource_types.STASH, prefix):
+        user, _, generation = name.removeprefix(prefix).rpartition("-")
+        if generation.isdecimal():
+            yield user, int(generation)
+
+
+def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
+    prefix = f"{cluster}-user-"
+    for name in state.names(resource_types.COMMAND, prefix):
+        if credentials := state.credentials(name):
+            _, password = credentials[-1]
+            yield name.removeprefix(prefix), password

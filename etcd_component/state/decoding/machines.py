@@ -1,0 +1,184 @@
+"""The records of instances and of the monitor's machines, from the results of their steps."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.decoding import from_json
+from etcd_component.model.resource_names import RESTORE_STEPS, Step
+from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state.records.instance import (
+    Binary,
+    Declared,
+    InstanceRecord,
+    Move,
+    Reports,
+    RestoreProgress,
+    Rollout,
+)
+from etcd_component.state.records.machine import Claim, Counters
+from etcd_component.state.records.monitor import MonitorMachine
+
+
+def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool) -> InstanceRecord:
+    """The record of an instance. `is_destroying`: whether a destroy has left gaps in its steps."""
+
+    def step(which: Step) -> Command | None:
+        return state.step(name, which)
+
+    def output(key: str) -> Any:
+        return state.outputs[resource_types.INSTANCE, name].get(key)
+
+    contact, node, binary, tls = step("login"), step("node"), step("binary"), step("tls")
+    config, member, removal = step("config"), step("member"), step("lost")
+    first_backup, zone, claimed = (
+        step("backup-first"),
+        step("leader-zone"),
+        state.result(name, "node"),
+    )
+    lost, origin = state.is_retained(cluster, name), resource_names.origin(name)
+    desired = state.output(resource_types.INSTANCE, name, "desired") or {}
+    # A destroy deletes the step `member` without running it, so the member is there until its node
+    # is uninstalled. The state no longer shows an instance that never joined; it counts as one.
+    is_survivor = is_destroying and node is not None and not lost
+    is_waiting = not is_survivor and _waits_for_founders(state, name)
+    joined = state.result(name, "member")
+    if is_survivor and member is None:
+        joined = replace(claimed, learner=bool(desired.get("learner")))
+    return InstanceRecord(
+        name,
+        cluster,
+        is_member=is_survivor or (_has_proof(member) and not is_waiting),
+        bootstrapping=is_waiting,
+        lost=lost,
+        protected=member is not None and state.is_protected(resource_types.COMMAND, member.name),
+        final_snapshot=_keeps_final_snapshot(state, cluster, name, is_survivor=is_survivor),
+        origin=(state.stashed(origin) or []) if state.is_stashed(origin) else None,
+        declared=from_json(Declared, desired) if desired else None,
+        declared_peer_url=output("peer_url") or "",
+        declared_client_url=output("client_url") or "",
+        resource_ids=frozenset(output("resource_ids") or ()),
+        data_notices=tuple(state.names(resource_types.DATA_DIRECTORY, f"{name}: ")),
+        was_reached=bool(contact or node),
+        first_login=contact.login if contact else None,
+        claim=_claim(node) if node else None,
+        has_agent=resource_names.of_step(name, "agent") in state.copies,
+        has_guard=step("guard") is not None,
+        binary=_binary(binary.result) if binary else None,
+        revoked=tls.result.revoked if tls else None,
+        pki=sections(tls.stdin or "") if tls else {},
+        kept_certificate=state.result(name, "tls").kept_certificate,
+        config=sections(config.stdin or "") if config else None,
+        exporter=state.files(name, "exporter") if step("exporter") else None,
+        has_pigsty_paths=step("pigsty-paths") is not None,
+        backed_up_before=first_backup.result.change if first_backup else None,
+        defrag_settings=state.stdin(resource_names.of_step(name, "defrag")),
+        preferred_leaders=list(zone.result.voters) if zone else None,
+        has_tried_to_join=member is not None or is_survivor,
+        is_learner=joined.learner,
+        joined_with=_counters(joined),
+        rollout=_rollout(step("rollout"), desired),
+        move=Move(
+            claimed.move, state.result(name, "move").move, claimed.moved_from, claimed.moved_to
+        ),
+        restore=_restore(state, name),
+        is_removed_as_lost=removal is not None,
+        has_proof_of_removal=_has_proof(removal),
+        knows_adoption_finished=step("adopted") is not None,
+        reports=_reports(state, name),
+        login=config.login if config else None,
+        root_passwords=_passwords(state, name, "member"),
+        early_passwords=_passwords(state, name, "binary"),
+    )
+
+
+def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
+    """The record of a machine that has a step of the monitor."""
+    contact, node = state.step(name, "login"), state.step(name, "node")
+    serve = state.step(name, "serve")
+    return MonitorMachine(
+        was_reached=bool(contact or node),
+        first_login=contact.login if contact else None,
+        claim=_claim(node) if node else None,
+        lost=node is not None and node.retain_on_delete,
+        files=state.files(name, "config"),
+        serving_login=serve.login if serve else None,
+    )
+
+
+def _has_proof(command: Command | None) -> bool:
+    return command is not None and proves(command.stdout)
+
+
+def _waits_for_founders(state: LastUpdate, name: str) -> bool:
+    # The output of a founding member that waited for others stays in the state after it has joined.
+    # Only members are rolled out.
+    has_waited = state.result(name, "member").member == "waiting"
+    return has_waited and not _has_proof(state.step(name, "rollout"))
+
+
+def _keeps_final_snapshot(state: LastUpdate, cluster: str, name: str, *, is_survivor: bool) -> bool:
+    node, guard = state.step(name, "node"), state.step(name, "guard")
+    if node and is_survivor:
+        return not (node.skips_final_snapshot or state.is_of_release_0_2(cluster))
+    return guard is not None and not guard.result.no_final_snapshot
+
+
+def _claim(node: Command) -> Claim:
+    result = node.result
+    first_address, *_ = node.inputs.get("triggers") or [""]
+    return Claim(
+        result.agent,
+        _counters(result),
+        first_address,
+        result.data,
+        result.uninstall_removes,
+        node.skips_final_snapshot,
+        node.login,
+    )
+
+
+def _counters(result: Result) -> Counters:
+    return Counters(result.rejoin, result.repair, result.restored)
+
+
+def _binary(result: Result) -> Binary:
+    return Binary(result.version, result.method, result.url, result.checksums)
+
+
+def _rollout(command: Command | None, desired: Mapping[str, Any]) -> Rollout | None:
+    if command is None:
+        return None
+    # An update records the line that it wants before it runs anything.
+    is_current = desired.get("rollout") == without_sudo(command.text("create"))
+    result = command.result
+    return Rollout(result.version, result.to, _counters(result), is_current)
+
+
+def _restore(state: LastUpdate, name: str) -> RestoreProgress:
+    prepared = state.result(name, "restore-prepare")
+    return RestoreProgress(
+        begun=max(state.result(name, step).number for step in RESTORE_STEPS),
+        prepared=prepared.number,
+        switched=state.result(name, "restore-switch").number,
+        cleaned=state.result(name, "restore-clean").number,
+        source=prepared.source,
+        request=prepared.request,
+    )
+
+
+def _reports(state: LastUpdate, name: str) -> Reports:
+    return Reports(
+        join=state.result(name, "member"),
+        rollout=state.result(name, "rollout"),
+        switch=state.result(name, "restore-switch"),
+        reset=state.result(name, "restore-reset"),
+    )
+
+
+def _passwords(state: LastUpdate, name: str, step: Step) -> tuple[str, ...]:
+    return tuple(password for _, password in state.credentials(resource_names.of_step(name, step)))

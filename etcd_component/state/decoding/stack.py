@@ -1,0 +1,96 @@
+"""The record of a whole stack."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.resource_names import Step
+from etcd_component.state.decoding import machines, pki
+from etcd_component.state.decoding.cluster import cluster_record
+from etcd_component.state.last_update import LastUpdate, Resource, parse
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.monitor import MonitorRecord
+from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
+
+
+def from_export(exported: Mapping[str, Any], within: str = "") -> StackRecord:
+    """The record of an exported state, with or without secrets in plain text.
+
+    `within` limits it to the components of that type: a program's other resources have any name.
+    """
+    return stack_record(parse(exported, within))
+
+
+def stack_record(state: LastUpdate) -> StackRecord:
+    """The record of a parsed state."""
+    instances: dict[str, list[str]] = {name: [] for name in state.names(resource_types.CLUSTER)}
+    for name in state.names(resource_types.INSTANCE):
+        parent = state.exported[resource_types.INSTANCE, name].get("parent", "")
+        instances.setdefault(resource_names.of_urn(parent), []).append(name)
+    clusters = {name: cluster_record(state, name, instances[name]) for name in sorted(instances)}
+    return StackRecord(
+        clusters=clusters,
+        monitor=_monitor(state),
+        resources=tuple(_resource(state, each) for each in state.resources),
+        deletions=tuple(_deletions(state, clusters)),
+        logins=frozenset(each.login for each in state.commands.values() if each.login),
+    )
+
+
+def _monitor(state: LastUpdate) -> MonitorRecord:
+    name = resource_names.MONITOR
+    steps: tuple[Step, ...] = ("login", "node", "serve")
+    owners = dict.fromkeys(
+        resource_names.owner_of(command, step) for step in steps for command in state.commands
+    )
+    return MonitorRecord(
+        url=state.text_output(resource_types.MONITOR, name, "url"),
+        owner=state.secret_text(resource_types.STASH, f"{name}-owner", "output"),
+        password=state.secret_text(resource_types.STASH, f"{name}-password", "output"),
+        ca=pki.certificate(state, resource_types.CA_CERTIFICATE, f"{name}-ca"),
+        certificate=pki.certificate(state, resource_types.CERTIFICATE, name),
+        machines={
+            owner: machines.of_monitor(state, owner)
+            for owner in owners
+            if resource_names.is_monitor(owner)
+        },
+    )
+
+
+def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
+    urn, kind, name = resource.urn, resource.kind, resource.name
+    command = state.commands.get(name) if kind == resource_types.COMMAND else None
+
+    def owner(step: Step, *parents: str) -> str:
+        # A user may have the name `node`, so the type of the parent counts.
+        is_step = command and any(resource_types.is_within(urn, each) for each in parents)
+        return resource_names.owner_of(name, step) if is_step else ""
+
+    return ResourceRecord(
+        urn,
+        kind,
+        resource.tainted,
+        claim_of=owner("node", resource_types.INSTANCE, resource_types.MONITOR),
+        membership_of=owner("member", resource_types.INSTANCE),
+        holds_serials=kind == resource_types.LOCAL_COMMAND
+        and resource_types.is_within(urn, resource_types.CLIENT),
+        only_holds_a_value=kind == resource_types.STASH or bool(command and command.runs_nothing),
+        is_ca=kind in {resource_types.CA_CERTIFICATE, resource_types.PRIVATE_KEY}
+        and (resource_types.CA_CERTIFICATE, name) in state.outputs
+        and not resource_types.is_within(urn, resource_types.MONITOR),
+    )
+
+
+def _deletions(state: LastUpdate, clusters: Mapping[str, ClusterRecord]) -> Iterator[Deletion]:
+    instances = (each for cluster in clusters.values() for each in cluster.instances.values())
+    lost = tuple(f"{each.name}-" for each in instances if each.lost)
+    # The name of one cluster may begin with that of another, and the longer one sorts last.
+    cluster_of = {
+        name: cluster
+        for cluster in sorted(clusters)
+        for name in state.names(resource_types.COMMAND, f"{cluster}-")
+    }
+    for name, command in state.commands.items():
+        is_idle = command.retain_on_delete or name.startswith(lost) or not command.text("delete")
+        if command.login and not is_idle:
+            yield Deletion(name, cluster_of.get(name, ""), command.login)

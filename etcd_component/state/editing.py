@@ -1,0 +1,116 @@
+"""The edits of an exported state by which `etcd-cluster` lets a deletion reach or skip a node."""
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from itertools import filterfalse
+from typing import Any
+
+from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.state import backend
+from etcd_component.state.former_inputs import SCRIPTS
+from etcd_component.state.values import as_secret, is_revealed, login_of, revealed
+
+_Resource = Mapping[str, Any]
+_CONNECTION_LIMITS = ("dialErrorLimit", "perDialTimeout")
+
+
+@dataclass(frozen=True, slots=True)
+class Uninstall:
+    """Something that a destroy runs on a machine."""
+
+    owner: str
+    """The name of its instance, or of the monitor."""
+    urn: str
+    login: Login = field(repr=False)
+
+
+def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
+    """Those of a deployment, whose secrets must be plain text."""
+    commands = filter(_uninstalls, deployment.get("resources") or ())
+    return [Uninstall(_owner(each), each["urn"], login_of(each["inputs"])) for each in commands]
+
+
+def rewrite_logins(
+    deployment: Mapping[str, Any], current: Callable[[Login], Login | None]
+) -> tuple[int, list[str]]:
+    """Replace the logins in a deployment, whose secrets must be plain text.
+
+    Returns the number of changed Commands, and the hosts that have no current login.
+    """
+    commands, unknown = 0, set()
+    for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
+        inputs = resource.get("inputs") or {}
+        # The Command that installs the agent belongs to the login itself, and removes nothing.
+        is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
+        is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
+        # Of a lost machine everything is retained: nothing connects to it any more.
+        if resource["type"] != resource_types.COMMAND or is_idle or resource.get("retainOnDelete"):
+            continue
+        before = login_of(inputs)
+        login = current(before)
+        if login is None:
+            unknown.add(before.host)
+        elif login != before and not login.lacks_host_key:  # Only an update pins a new key.
+            commands += 1
+            for properties in (inputs, resource.get("outputs") or {}):
+                _replace_login(properties, login)
+    return commands, sorted(unknown)
+
+
+def _replace_login(properties: dict[str, Any], login: Login) -> None:
+    properties["connection"] = as_secret(_connection(revealed(properties["connection"]), login))
+    for name in SCRIPTS:
+        text = properties.get(name)
+        if isinstance(text, str):
+            properties[name] = with_sudo(text, sudo=login.sudo)
+        elif is_revealed(text):
+            properties[name] = as_secret(with_sudo(revealed(text), sudo=login.sudo))
+
+
+def _connection(before: Mapping[str, Any], login: Login) -> dict[str, Any]:
+    """The `connection` of a Command, as the provider writes it."""
+    values = {
+        "host": login.host,
+        "port": login.port,
+        "user": login.user,
+        "hostKey": login.host_key,
+        "privateKey": login.private_key and as_secret(login.private_key),
+        "privateKeyPassword": login.private_key_passphrase
+        and as_secret(login.private_key_passphrase),
+        "proxy": _connection(before, login.bastion) if login.bastion else None,
+        **{name: before.get(name) for name in _CONNECTION_LIMITS},
+    }
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
+    """Change the state so that the deletion of these Commands, and of no others, runs nothing.
+
+    Pulumi runs the `delete` of the outputs. The inputs keep it, so that the next run can restore
+    what an interrupted one has changed. Raises ReportedError.
+    """
+    state, changed = backend.export_state(stack, secrets=False), False
+    for command in filter(_uninstalls, state["deployment"].get("resources") or ()):
+        outputs = command.get("outputs")
+        if outputs and ("delete" in outputs) == (command["urn"] in urns):
+            changed = True
+            if outputs.pop("delete", None) is None:
+                outputs["delete"] = command["inputs"]["delete"]
+    if changed:
+        backend.import_state(stack, state)
+
+
+def _uninstalls(resource: _Resource) -> bool:
+    # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
+    return (
+        resource["type"] == resource_types.COMMAND
+        and not resource_types.is_foreign(resource)
+        and "delete" in (resource.get("inputs") or {})
+        and not (resource.get("deletedWith") or resource.get("retainOnDelete"))
+    )
+
+
+def _owner(command: _Resource) -> str:
+    name = resource_names.of_urn(command["urn"])
+    return resource_names.owner_of(name, "node") or resource_names.owner_of(name, "guard") or name

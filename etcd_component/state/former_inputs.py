@@ -1,0 +1,89 @@
+"""The inputs with which resources were last registered, for `resources.steering` alone.
+
+They tell whether Pulumi would run a step again. What a step has done is in `state.records`.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.state.last_update import Command, LastUpdate
+
+SCRIPTS: Final = ("create", "update", "delete")
+
+
+@dataclass(frozen=True, slots=True)
+class CommandInputs:
+    """Those of a remote Command, and what its last run printed."""
+
+    create: str
+    update: str
+    delete: str
+    logging: str | None
+    stdout: str
+    stdin: str | None = field(repr=False)
+    login: Login | None = field(repr=False)
+
+    @property
+    def is_deferred(self) -> bool:
+        """Whether it was created without a run, and waits for its first change."""
+        return bool(self.update) and not self.create
+
+
+@dataclass(frozen=True, slots=True)
+class UploadInputs:
+    """Those of a file that was copied to a machine."""
+
+    path: str
+    sha256: str
+    triggers: Sequence[Any]
+    login: Login | None = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class FormerInputs:
+    """All of them, by logical name."""
+
+    commands: Mapping[str, CommandInputs] = field(default_factory=dict)
+    uploads: Mapping[str, UploadInputs] = field(default_factory=dict)
+    stashes: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    """Their values, with secrets marked as such."""
+    keys: frozenset[str] = frozenset()
+    """The names of the private keys."""
+    readings: Mapping[str, tuple[int, str]] = field(default_factory=dict)
+    """Of each clock, how often it was read, and what it printed last."""
+
+
+def read(state: LastUpdate) -> FormerInputs:
+    """Those of a parsed state."""
+    clocks = map(resource_names.clock, state.names(resource_types.CLUSTER))
+    return FormerInputs(
+        commands={name: _command(each) for name, each in state.commands.items()},
+        uploads={name: _upload(each) for name, each in state.copies.items()},
+        stashes={
+            name: state.marked_output(resource_types.STASH, name, "output")
+            for name in state.names(resource_types.STASH)
+        },
+        keys=frozenset(state.names(resource_types.PRIVATE_KEY)),
+        readings={name: _reading(state, name) for name in clocks},
+    )
+
+
+def _command(command: Command) -> CommandInputs:
+    create, update, delete = map(command.text, SCRIPTS)
+    logging = command.inputs.get("logging")
+    return CommandInputs(
+        create, update, delete, logging, command.stdout, command.stdin, command.login
+    )
+
+
+def _upload(copy: Command) -> UploadInputs:
+    source, triggers = copy.inputs.get("source"), copy.inputs.get("triggers") or ()
+    sha256 = source.get("hash", "") if isinstance(source, Mapping) else ""
+    return UploadInputs(copy.text("remotePath"), sha256, triggers, copy.login)
+
+
+def _reading(state: LastUpdate, name: str) -> tuple[int, str]:
+    outputs = state.outputs.get((resource_types.LOCAL_COMMAND, name), {})
+    return int(outputs.get("environment", {}).get("READING", 0)), outputs.get("stdout", "")

@@ -1,0 +1,28 @@
+"""The record of a cluster's passwords."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class AccessRecord:
+    """Passwords are missing or empty if the state's secrets are encrypted."""
+
+    prunes: bool = False
+    """Whether unmanaged users and roles are removed."""
+    root_passwords: Mapping[int, str] = field(default_factory=dict, repr=False)
+    """By generation. A destroy deletes them after the nodes."""
+    protected_generations: frozenset[int] = frozenset()
+    """Those of `root_passwords` that Pulumi refuses to delete."""
+    applied_root_password: str = field(default="", repr=False)
+    """The one that an update has last set in etcd."""
+    root_generation: int = 0
+    """The newest generation of root's password that etcd has or may have; 0 if none is known."""
+    is_root_changing: bool = False
+    """Whether root has a new password that is recorded, but not set in etcd."""
+    generated: frozenset[tuple[str, int]] = frozenset()
+    """User and generation of each generated password."""
+    given_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """By user, those that the last update was given."""
+    applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """By user, those that an update has set in etcd, without root's."""

@@ -1,0 +1,35 @@
+"""The record of a cluster that was taken over while it ran."""
+
+from dataclasses import dataclass
+
+from etcd_component.model.adoption import Adoption
+from etcd_component.shared.adoption.found import OURS
+
+
+@dataclass(frozen=True, slots=True)
+class AdoptionRecord:
+    """An adoption, finished or not; empty for a cluster that this stack created."""
+
+    found: Adoption | None = None
+    """What the inspection found on the nodes."""
+    has_begun: bool = False
+    """Whether it has claimed a node. Until then `found` may be corrected."""
+    is_finished: bool = False
+    """Whether all members, users and backups are taken over. The nodes learn it afterwards."""
+    is_auth_off: bool = False
+    """Whether it found authentication off, and no update has turned it on."""
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether an update has recorded it, and none has finished it."""
+        return self.found is not None and not self.is_finished
+
+    @property
+    def returning(self) -> list[str]:
+        """The instances that a destroy hands back with their data, instead of uninstalling them."""
+        return list(self.found.members) if self.found and self.is_pending else []
+
+    @property
+    def from_other_tool(self) -> list[str]:
+        """The instances that have a former unit, to which somebody may have handed them back."""
+        return list(self.found.members) if self.found and self.found.origin != OURS else []

@@ -1,0 +1,222 @@
+"""The record of an instance: whether it is a member, and what updates have applied to it."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from etcd_component import render
+from etcd_component.model import Login
+from etcd_component.shared.pki import cert_logins
+from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.values.parsing import value_in
+from etcd_component.state.records.machine import Counters, MachineRecord
+
+
+@dataclass(frozen=True, slots=True)
+class Binary:
+    """The installed release of etcd."""
+
+    version: str
+    method: str
+    url_digest: str
+    checksums: Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class Rollout:
+    """What a member ran with after its last rollout."""
+
+    version: str
+    fingerprint: str
+    """Of its configuration, unit and trust; see `render.fingerprint`."""
+    counters: Counters
+    is_current: bool
+    """Whether the last update that was begun has got this far."""
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    """The changes of a member's address."""
+
+    count: int = 0
+    """How many the node has taken part in."""
+    announced: int = 0
+    """How many of them the cluster knows."""
+    former_address: str = ""
+    address: str = ""
+    """Where it has last moved to; empty if it never has."""
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreProgress:
+    """The numbers of the last restores that have reached each stage on an instance; 0 for none."""
+
+    begun: int = 0
+    prepared: int = 0
+    """Only on the seed, like `switched`."""
+    switched: int = 0
+    cleaned: int = 0
+    """Its former data was deleted."""
+    source: str = ""
+    """What the seed has prepared."""
+    request: str = ""
+    """The digest of `from` at that time; release 0.2 recorded none."""
+
+
+@dataclass(frozen=True, slots=True)
+class Declared:
+    """What the last update wanted for an instance. It records that before it runs anything."""
+
+    schema: int = 0
+    owner: str = ""
+    version: str = ""
+    learner: bool = False
+    repair: int = 0
+    rejoin: int = 0
+    data_dir: str = ""
+    client_url: str = ""
+    peer_url: str = ""
+    program: str = ""
+    """SHA-256 of the agent."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reports:
+    """What its node reported last, by which a run tells its own reports from former ones."""
+
+    join: Result = field(default_factory=Result)
+    rollout: Result = field(default_factory=Result)
+    switch: Result = field(default_factory=Result)
+    """Of the switch to restored data, on the seed."""
+    reset: Result = field(default_factory=Result)
+    """The same on the other members."""
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceRecord(MachineRecord):
+    """An instance after the last update. None stands for what no update has applied."""
+
+    name: str
+    cluster: str
+    is_member: bool = False
+    """Whether it has joined, and no destroy has uninstalled it.
+
+    After an interrupted join, the cluster may list an instance for which this is false.
+    """
+    bootstrapping: bool = False
+    """Whether it is a founding member that was waiting for others when the update ended."""
+    protected: bool = False
+    """Whether Pulumi refuses to remove it (`etcd_safeguard`)."""
+    final_snapshot: bool = False
+    """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
+    origin: Sequence[str] | None = None
+    """Its first address, data directory and role; empty if they are secret."""
+    declared: Declared | None = None
+    declared_peer_url: str = ""
+    """Unlike `declared`, a converted state of release 0.1 has the two URLs."""
+    declared_client_url: str = ""
+    resource_ids: frozenset[str] = frozenset()
+    """`Node.resource_ids` at the last update that was not refused."""
+    data_notices: tuple[str, ...] = ()
+    """The lines in Pulumi's trees that say what happens to its data."""
+    has_agent: bool = False
+    """Whether the agent was uploaded, which comes before the claim."""
+    has_guard: bool = False
+    binary: Binary | None = None
+    revoked: tuple[str, ...] | None = None
+    """The entries of the installed revocation list; None without certificates."""
+    pki: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """Certificates and keys by file name; empty if the state's secrets are encrypted."""
+    kept_certificate: str = ""
+    config: Mapping[str, str] | None = None
+    """`etcd.yaml` and the unit, by file name."""
+    exporter: Mapping[str, str] | None = None
+    """Its units by file name."""
+    has_pigsty_paths: bool = False
+    backed_up_before: str | None = None
+    """The change that the last backup before an update was for; see `render.backup.guarded`."""
+    defrag_settings: str = field(default="", repr=False)
+    preferred_leaders: list[str] | None = None
+    """The voters that its node prefers in handovers; None without a leader's zone."""
+    has_tried_to_join: bool = False
+    is_learner: bool = False
+    joined_with: Counters = field(default_factory=Counters)
+    rollout: Rollout | None = None
+    move: Move = Move()
+    restore: RestoreProgress = RestoreProgress()
+    is_removed_as_lost: bool = False
+    has_proof_of_removal: bool = False
+    """Whether the agent has confirmed that it removed this lost member from its cluster."""
+    knows_adoption_finished: bool = False
+    reports: Reports = field(default_factory=Reports)
+    login: Login | None = field(default=None, repr=False)
+    """With which its configuration was installed; None if that cannot be decrypted."""
+    root_passwords: tuple[str, ...] = field(default=(), repr=False)
+    """As its last join got them: the desired one, then the one before."""
+    early_passwords: tuple[str, ...] = field(default=(), repr=False)
+    """The same from its installation: an adopted member runs before it joins."""
+
+    @property
+    def seq(self) -> int:
+        """Its number in the cluster."""
+        return int(self.name.rpartition("-")[2])
+
+    @property
+    def address(self) -> str:
+        """Its first address, or the last one that it has moved to; empty if unknown."""
+        return self.move.address or (self.origin[0] if self.origin else "")
+
+    @property
+    def data_dir(self) -> str:
+        """Empty if unknown."""
+        return self.origin[1] if self.origin and len(self.origin) > 1 else ""
+
+    @property
+    def is_present(self) -> bool:
+        """Whether it is a member that was not marked lost."""
+        return self.is_member and not self.lost
+
+    @property
+    def is_installed(self) -> bool:
+        """Whether its removal has something to remove on its node."""
+        return self.is_claimed and not self.lost
+
+    @property
+    def allows_cert_logins(self) -> bool:
+        """Whether its configuration takes the common name of a client's certificate for a login."""
+        return cert_logins.are_allowed(self.etcd_config)
+
+    @property
+    def etcd_config(self) -> str:
+        """The text of `etcd.yaml`; empty without one."""
+        return (self.config or {}).get("etcd.yaml", "")
+
+    @property
+    def client_url(self) -> str:
+        """The URL that its installed configuration advertises to clients; empty without one."""
+        return value_in(self.etcd_config, "advertise-client-urls")
+
+    @property
+    def peer_url(self) -> str:
+        """The same for the other members."""
+        return value_in(self.etcd_config, "initial-advertise-peer-urls")
+
+    @property
+    def is_rolled_out(self) -> bool:
+        """Whether its rollout is the last thing that updates have done, or have begun to do."""
+        return self.rollout is not None and self.rollout.is_current and not self.has_other_files
+
+    @property
+    def has_other_files(self) -> bool:
+        """Whether an interrupted update has installed what its last rollout did not have.
+
+        The member may run with either: a reboot loads the new files, and so does a rollout that
+        was not recorded.
+        """
+        if not (self.rollout and self.rollout.fingerprint):
+            return False
+        if self.binary and self.binary.version != self.rollout.version:
+            return True
+        if not (self.config and self.pki):
+            return False
+        trust = (self.pki.get(name, "") for name in ("ca.crt", "token.pub"))
+        return render.fingerprint(*self.config.values(), *trust) != self.rollout.fingerprint

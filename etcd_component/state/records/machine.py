@@ -1,0 +1,64 @@
+"""What the machine of an instance and that of a monitor have in common: a login and a claim."""
+
+from dataclasses import dataclass, field
+
+from etcd_component.model import Login
+
+
+@dataclass(frozen=True, slots=True)
+class Counters:
+    """The values of `etcd_rejoin`, `etcd_repair` and the restore's number that a step ran with."""
+
+    rejoin: int = 0
+    repair: int = 0
+    restored: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """The claim of a node, and what its uninstall will do."""
+
+    agent: str
+    """SHA-256 of the installed agent."""
+    counters: Counters
+    first_address: str
+    """Where the node was claimed, before any move; empty if unknown."""
+    data_dir: str
+    uninstall_removes: tuple[str, ...]
+    """Any of `data` and `software`."""
+    skips_final_snapshot: bool
+    login: Login | None = field(repr=False)
+    """None if it cannot be decrypted."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MachineRecord:
+    """A machine after the last update."""
+
+    was_reached: bool = False
+    """Whether an update has logged in to it, which comes before the claim."""
+    first_login: Login | None = field(default=None, repr=False)
+    """That of the first contact, which an interrupted update may have changed alone."""
+    claim: Claim | None = None
+    lost: bool = False
+    """Whether its removal does nothing on the machine (`etcd_lost`)."""
+
+    @property
+    def is_claimed(self) -> bool:
+        """Whether an update has changed it, so that a removal has something to remove."""
+        return self.claim is not None
+
+    @property
+    def claimed_with(self) -> Login | None:
+        """The login with which it would be uninstalled; None if that cannot be decrypted."""
+        return self.claim.login if self.claim else None
+
+    @property
+    def pinned_login(self) -> Login | None:
+        """The login that pins its host key."""
+        return self.claim.login if self.claim else self.first_login
+
+    @property
+    def removes_data(self) -> bool:
+        """Whether its removal deletes its data (`etcd_rm_data` at the last update)."""
+        return self.claim is not None and "data" in self.claim.uninstall_removes

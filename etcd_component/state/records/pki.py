@@ -1,0 +1,119 @@
+"""The record of a cluster's CAs, keys and certificates."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from etcd_component.model.rbac import LoginMethod
+
+
+@dataclass(frozen=True, slots=True)
+class CertificateRecord:
+    """A certificate that the stack has issued; empty if there is none. Texts are PEM."""
+
+    pem: str = ""
+    hours: int = 0
+    """Its validity."""
+    end: str = ""
+    """The end of its validity, in RFC 3339."""
+    request: str = field(default="", repr=False)
+    chain: str = ""
+    """The CA that signed it, followed by those above that."""
+    private_key: str = field(default="", repr=False)
+    """Empty if the state's secrets are encrypted, like `ca_key`."""
+    ca_key: str = field(default="", repr=False)
+
+    @property
+    def identity(self) -> tuple[str, str]:
+        """The certificate and its key; both are empty without the key."""
+        return (self.pem, self.private_key) if self.private_key else ("", "")
+
+    @property
+    def names(self) -> set[str]:
+        """Its DNS names and IP addresses."""
+        if not self.request:
+            return set()
+        # The import takes a tenth of a second.
+        from cryptography import x509
+
+        try:
+            extensions = x509.load_pem_x509_csr(self.request.encode()).extensions
+            names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        except (ValueError, x509.ExtensionNotFound):
+            return set()
+        return {str(name.value) for name in names}
+
+
+@dataclass(frozen=True, slots=True)
+class Revocations:
+    """What must outlive a client's own resources.
+
+    An update records it before it reaches a node, and a destroy deletes it after the CAs.
+    """
+
+    ended: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """By client, the serial numbers that a removal or a change of its login has revoked."""
+    labels: Sequence[str] = ()
+    """The entries that the revocation list of every member is to have."""
+    incomplete_cas: Sequence[int] = ()
+    """The generated CAs that may have signed client certificates which the state has forgotten."""
+
+
+@dataclass(frozen=True, slots=True)
+class Issued:
+    """The certificates of one client, by their serial numbers in lower-case hex."""
+
+    generations: Mapping[int, Sequence[str]]
+    current: str
+    """Empty without one. After an interrupted update it may be in no generation yet."""
+    login: LoginMethod | None
+    """What the current certificate was issued for."""
+
+    @property
+    def serials(self) -> set[str]:
+        """All of them."""
+        return {self.current}.union(*self.generations.values()) - {""}
+
+
+@dataclass(frozen=True, slots=True)
+class PkiRecord:
+    """Certificates and keys have the names of `resource_names`, and CAs `Settings.label_of`."""
+
+    bundle: str = ""
+    """PEM of the CAs that the members are to trust."""
+    external_ca: str | None = None
+    """The same without those that were generated."""
+    generated_cas: Mapping[int, CertificateRecord] = field(default_factory=dict)
+    """By number."""
+    signers: frozenset[str] = frozenset()
+    """PEM of the CAs that signed the certificates of clients; the signer is first in each.
+
+    Clients get theirs only after all nodes, so a CA is listed until it is replaced everywhere. So
+    is that of certificates which members keep.
+    """
+    certificates: Mapping[str, CertificateRecord] = field(default_factory=dict)
+    """Those of members and clients."""
+    kept_certificates: Mapping[str, str] = field(default_factory=dict)
+    """PEM of the certificates that members had before their adoption and still use, by member."""
+    public_keys: Mapping[str, str] = field(default_factory=dict)
+    """PEM, for each private key."""
+    clients: Mapping[str, Issued] = field(default_factory=dict)
+    """By name, whether or not their users were created."""
+    revocations: Revocations = field(default_factory=Revocations)
+    is_certified: bool = False
+    """Whether all members have run with certificates."""
+    signing: frozenset[str] = frozenset()
+    """The CAs that have issued every certificate in use; two after an interrupted update."""
+    trusted: frozenset[tuple[str, ...]] = frozenset()
+    """Each list of several CAs that every member has trusted."""
+
+    def ca(self, number: int) -> CertificateRecord:
+        """A generated CA; empty if it does not exist."""
+        return self.generated_cas.get(number, CertificateRecord())
+
+    def certificate(self, name: str) -> CertificateRecord:
+        """That of a member or a client; empty if it does not exist."""
+        return self.certificates.get(name, CertificateRecord())
+
+    def issued(self, client: str) -> Issued:
+        """The serial numbers of a client; none if it is new."""
+        return self.clients.get(client, Issued({}, "", None))

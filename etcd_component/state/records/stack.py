@@ -1,0 +1,121 @@
+"""The record of a stack: its clusters, its monitor, and what concerns several of them."""
+
+from collections.abc import Container, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Final, Self
+
+from etcd_component.model import Instance, Login, resource_names
+from etcd_component.ssh.login_settings import History
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.machine import MachineRecord
+from etcd_component.state.records.monitor import MonitorRecord
+
+
+@dataclass(frozen=True, slots=True)
+class ResourceRecord:
+    """What depends on a resource that Pulumi may replace or delete. It has none of its values."""
+
+    urn: str
+    kind: str
+    """Its type."""
+    tainted: bool = False
+    """Whether the next update is to replace it (`pulumi state taint`)."""
+    claim_of: str = ""
+    """The instance or monitor that its deletion uninstalls."""
+    membership_of: str = ""
+    """The instance that its deletion removes from its cluster."""
+    holds_serials: bool = False
+    """Whether it remembers the certificates of a client."""
+    only_holds_a_value: bool = False
+    is_ca: bool = False
+    """Whether it is the key or the certificate of a CA, other than the monitor's."""
+
+    @property
+    def name(self) -> str:
+        """The logical name."""
+        return resource_names.of_urn(self.urn)
+
+
+@dataclass(frozen=True, slots=True)
+class Deletion:
+    """A resource whose deletion connects to a machine, with the login in the state."""
+
+    name: str
+    cluster: str
+    """Empty for the monitor."""
+    login: Login = field(repr=False)
+
+
+@dataclass(frozen=True)
+class StackRecord:
+    """A stack after the last update; of a new one, it is available and empty."""
+
+    available: bool = True
+    """False for an inventory that is loaded without a state; all else is empty then."""
+    clusters: Mapping[str, ClusterRecord] = field(default_factory=dict)
+    """In the order of their names."""
+    monitor: MonitorRecord = field(default_factory=MonitorRecord)
+    resources: tuple[ResourceRecord, ...] = ()
+    deletions: tuple[Deletion, ...] = ()
+    logins: frozenset[Login] = field(default=frozenset(), repr=False)
+    """All that updates have used, as far as they can be decrypted."""
+
+    def cluster(self, name: str) -> ClusterRecord:
+        """The record of a cluster; empty if it is new."""
+        return self.clusters.get(name) or ClusterRecord(name, self.available)
+
+    def only(self, clusters: Container[str]) -> Self:
+        """The same without the records of other clusters."""
+        kept = {name: each for name, each in self.clusters.items() if name in clusters}
+        return replace(self, clusters=kept)
+
+    @cached_property
+    def instances(self) -> Mapping[str, InstanceRecord]:
+        """Those of all clusters, by name."""
+        return {
+            name: each
+            for cluster in self.clusters.values()
+            for name, each in cluster.instances.items()
+        }
+
+    def machine(self, name: str) -> MachineRecord:
+        """That of an instance or a monitor; empty if it is new."""
+        return self.instances.get(name) or self.monitor.of(name)
+
+    def ca_key(self, certificates: str) -> str | None:
+        """The key of the CA among `certificates` (PEM) that has signed for a cluster."""
+        text = "".join(certificates.split())
+        for cluster in self.clusters.values():
+            for each in cluster.pki.certificates.values():
+                if each.ca_key and "".join(each.chain.partition("-----END")[0].split()) in text:
+                    return each.ca_key
+        return None
+
+    def history(self, address: str, instance: Instance | None = None) -> History:
+        """What is known of the machine of an instance, or else of the monitor."""
+        monitor = resource_names.monitor_on(address)
+        name = instance.name if instance else monitor
+        tenants = [each.name for each in self.instances.values() if each.address == address]
+        tenants = sorted([*tenants, monitor], key=lambda tenant: tenant != name)
+        has_moved = is_reinstalled = False
+        if instance:
+            cluster = self.cluster(instance.cluster)
+            has_moved, is_reinstalled = cluster.has_moved(instance), cluster.reinstalls(instance)
+            if cluster.moves(instance):
+                tenants = [name]  # The address may have been another member's.
+        reached = [each for each in map(self.machine, tenants) if each.was_reached]
+        logins = [] if is_reinstalled else [each.pinned_login for each in reached]
+        everywhere = (each.pinned_login for each in (*reached, *self.instances.values()))
+        return History(
+            is_complete=self.available and None not in logins,
+            is_new=is_reinstalled or name not in tenants or not self.machine(name).is_claimed,
+            host_key=next((login.host_key for login in logins if login and login.host_key), None),
+            has_moved=has_moved,
+            bastions=tuple(login.bastion for login in everywhere if login and login.bastion),
+        )
+
+
+UNAVAILABLE: Final = StackRecord(available=False)
+"""The record where nothing has read the state."""
