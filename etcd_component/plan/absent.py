@@ -15,10 +15,10 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, moves, restore
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, quorum_troubles
 from etcd_component.shared.space import defrag
-from etcd_component.shared.space.defrag import Activity
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -47,7 +47,10 @@ def has_lower_quota(previous: ClusterRecord, cluster: Cluster, instance: Instanc
 
 
 def left_out(
-    previous: ClusterRecord, cluster: Cluster, silent: Collection[str], members: Sequence[Activity]
+    previous: ClusterRecord,
+    cluster: Cluster,
+    silent: Collection[str],
+    members: Sequence[ObservedMember],
 ) -> Cluster:
     """The cluster with its absent instances marked.
 

@@ -16,7 +16,6 @@ from etcd_component.shared.values.times import DAY, MINUTE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-Activity = ObservedMember
 SAFE_PERCENT = 90
 """NOSPACE is disarmed when no file uses more of its quota."""
 TIGHT_PERCENT = 80

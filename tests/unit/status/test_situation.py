@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from dev.authority import Authority
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
-from etcd_component.etcd_api.members import Alarm
+from etcd_component.etcd_api.members import Alarm, Member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.shared.space.disk import Disk
@@ -187,3 +187,9 @@ def test_members_that_an_invalid_ca_locks_out_need_only_an_update(well, dates, k
 def test_no_defragmentation_is_advised_for_a_file_that_it_would_leave_full(well, in_use, first):
     (finding,) = analyze(with_status(well, 1, size=900, in_use=in_use, quota=1000)).findings
     assert finding.steps[0] == first
+
+
+def test_a_voter_that_never_started_is_away(well):
+    members = (*well.status.members, Member(9, "", ("https://10.0.0.9:2380",), ()))
+    report = analyze(replace(well, status=ClusterStatus(members)))
+    assert report.situation.troubles == {Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER}
