@@ -15,11 +15,11 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, moves, restore
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, quorum_troubles
 from etcd_component.shared.space import defrag
-from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -42,8 +42,8 @@ def to_ask(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
 
 def has_lower_quota(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> bool:
     """Whether its installed configuration has a lower quota than the declared one."""
-    quota = value_in(previous.of(instance.name).etcd_config, "quota-backend-bytes")
-    return 0 < as_number(quota) < cluster.settings.quota_bytes
+    quota = quota_in(previous.of(instance.name).etcd_config)
+    return 0 < quota < cluster.settings.quota_bytes
 
 
 def left_out(

@@ -13,6 +13,7 @@ import yaml
 from etcd_component import model
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
+from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
@@ -71,9 +72,9 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
                 release.version,
                 archive_url="",
                 install=cast("Install", binary.method if binary else ""),
-                election_timeout=int(config["election-timeout"]),
-                heartbeat_interval=int(config["heartbeat-interval"]),
-                quota_bytes=int(config["quota-backend-bytes"]),
+                election_timeout=int(config[key_of(model.Settings, "election_timeout")]),
+                heartbeat_interval=int(config[key_of(model.Settings, "heartbeat_interval")]),
+                quota_bytes=int(config[key_of(model.Settings, "quota_bytes")]),
                 clients=tuple(_clients(record, outputs)),
                 backup=_backup(record),
             )

@@ -11,10 +11,10 @@ from etcd_component.agent.system import host
 from etcd_component.shared.backups.backup_names import split
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.space import disk
 from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
-from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -51,8 +51,7 @@ def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
         Footprint(
             files.size_of(each.real / "member/snap/db"),
             _size(files.walk(each.real / "member/wal")),
-            as_number(value_in(files.read_text(each.paths.configuration), "quota-backend-bytes"))
-            or _QUOTA,
+            quota_in(files.read_text(each.paths.configuration)) or _QUOTA,
         )
         for each in _instances()
         if each.cluster != without and _device(each.real) == device
