@@ -45,7 +45,7 @@ ANY_WORDING = {
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
     "cli/preflight.py:_check": "relays the output of `etcd-node preflight` without its heading",
-    "state/left_behind.py:recorded": "the names of resources in released states",
+    "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }
 """Functions that read words of ours which are a fixed format, and so must not be reworded."""
