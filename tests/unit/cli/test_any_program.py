@@ -101,8 +101,8 @@ def test_kinds_of_clients_of_release_0_2_come_from_outputs_or_permissions(record
         if resource["type"] == CLUSTER:
             del resource["outputs"]["desired"]["clients"]
     assert kinds() == ["patroni", "patroni", "vip-manager"]
-    exports = by_cluster(recording.outputs)
-    resources.insert(0, {"type": "pulumi:pulumi:Stack", "urn": "", "outputs": exports})
+    outputs = by_cluster(recording.outputs)
+    resources.insert(0, {"type": "pulumi:pulumi:Stack", "urn": "", "outputs": outputs})
     assert kinds() == ["patroni", "generic", "vip-manager"]
 
 
