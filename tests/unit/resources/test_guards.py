@@ -2,6 +2,7 @@
 
 import pulumi
 import pytest
+from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.model import Backup, Client, Monitor, Permission, Restore, resource_types
 from etcd_component.preview import removals
@@ -11,7 +12,7 @@ from tests.unit.recording import Recording, cluster, node, record, recorded
 
 CLIENTS = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/")),)
 URN = f"urn:pulumi:test::etcd::{resource_types.CLUSTER}::etcd"
-FAILED = {"stdout": None}
+FAILED = {"stdout": UNKNOWN}
 
 
 def protected(recording):
