@@ -85,9 +85,7 @@ class BuildContext:
         settings = self.login_settings
         if self.offline:
             return settings.as_given(options)
-        has_moved = instance is not None and self.previous.cluster(instance.cluster).has_moved(
-            instance
-        )
+        has_moved = instance and self.previous.cluster(instance.cluster).has_moved(instance)
         if settings.trust_on_first_use or settings.boot_seconds or has_moved:
             options["history"] = self.previous.history(address, instance)
         return settings.login(**options)

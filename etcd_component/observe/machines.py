@@ -124,9 +124,8 @@ def judge(
     for machine, answer in answers.items():
         login, instance = machine.node.login, machine.instance
         if instance and machine.moves:
-            found.errors += filter(
-                None, [moves.refusal(previous.cluster(instance.cluster), instance, answer)]
-            )
+            record = previous.cluster(instance.cluster)
+            found.errors += filter(None, [moves.refusal(record, instance, answer)])
         elif answer.mismatch and not machine.is_new:
             if instance and answer.mismatch is login:
                 gone[machine.name] = answer.problem
@@ -157,9 +156,8 @@ def judge(
         elif instance and instance.cluster not in restored:
             if _NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
                 empty.add(machine.name)
-            if not machine.is_new and (
-                loss := _loss(previous.cluster(instance.cluster), instance, answer)
-            ):
+            record = previous.cluster(instance.cluster)
+            if not machine.is_new and (loss := _loss(record, instance, answer)):
                 gone[machine.name] = loss
         found.warnings += _first_uses(login, answer.login, is_preview=is_preview)
     found.errors += (
@@ -175,7 +173,7 @@ def judge(
 def _loss(previous: ClusterRecord, instance: Instance, answer: Answer) -> str:
     """What the machine has lost, unless this update brings it back."""
     member = previous.instances[instance.name]
-    has_data = member.is_member and not member.lost
+    has_data = member.is_present
     if _NO_DATA in answer.output and has_data and not previous.rejoins(instance):
         return f"its machine has no data in {instance.data_dir} (is its disk mounted?)"
     if _NO_CLAIM in answer.output and not previous.repairs(instance):

@@ -178,7 +178,7 @@ def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRe
 
 
 def _joined(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
-    return [instance for instance in instances if instance.is_member and not instance.lost]
+    return [instance for instance in instances if instance.is_present]
 
 
 def _holders(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:

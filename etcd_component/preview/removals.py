@@ -29,7 +29,7 @@ def leaving(
     """
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
-        contacted = [each for each in instances if each.is_claimed and not each.lost]
+        contacted = [each for each in instances if each.is_installed]
         returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(

@@ -303,10 +303,8 @@ class ClusterResources:
         with the trusted CAs. No step is complete while an instance is left out.
         """
         name, pki = self.model.name, self._previous.pki
-        signer, trusted = (
-            ca_rotation.signer_label(self.model),
-            ca_rotation.trusted_labels(self.model),
-        )
+        signer = ca_rotation.signer_label(self.model)
+        trusted = ca_rotation.trusted_labels(self.model)
         reaches_all = not any(instance.is_absent for instance in self.model.instances)
 
         def complete(step: str, *after: pulumi.Resource) -> None:

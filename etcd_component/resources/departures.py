@@ -48,13 +48,10 @@ def _drops_credentials(run: Run, cluster: Cluster) -> bool:
     With `--continue-on-error`, the engine would delete them although the steps that it has skipped
     still depend on them, and would then refuse its own state as damaged.
     """
-    name, previous = cluster.name, run.previous
+    name, record = cluster.name, run.previous.cluster(cluster.name)
     staying = {
         *run.commands,
-        *(
-            revocations.key_name(previous.cluster(cluster.name), cluster, each)
-            for each in cluster.settings.clients
-        ),
+        *(revocations.key_name(record, cluster, each) for each in cluster.settings.clients),
         *(
             resource_names.user_password(name, user.name, user.password_generation)
             for user in cluster.all_users
@@ -68,5 +65,5 @@ def _drops_credentials(run: Run, cluster: Cluster) -> bool:
     }
     return any(
         each.name.startswith(prefixes.get(each.kind, ())) and each.name not in staying
-        for each in previous.resources
+        for each in run.previous.resources
     )

@@ -83,9 +83,10 @@ def _adopted(
     cluster: Cluster, configuration: Configuration, run: Run, warn: _Warn
 ) -> tuple[Cluster, list[str]]:
     """The cluster with what its pending adoption finds, and sentences about that."""
-    if not adoption.pending(run.previous.cluster(cluster.name), cluster):
+    record = run.previous.cluster(cluster.name)
+    if not adoption.pending(record, cluster):
         return cluster, []
-    found = inspected(run.previous.cluster(cluster.name), cluster, configuration.checksums)
+    found = inspected(record, cluster, configuration.checksums)
     version = found.cluster.settings.version
     if version != cluster.settings.version and (advice := releases.advice(version)):
         warn(f"cluster {cluster.name}: " + advice)
@@ -101,9 +102,10 @@ def _with_backup(cluster: Cluster, run: Run, warn: _Warn) -> Cluster:
     """The cluster with the backup of its pending restore. Raises InvalidInventory."""
     if not cluster.settings.restore:
         return cluster
+    record = run.previous.cluster(cluster.name)
     with run.key_directory("etcd-restore-") as directory:
-        cluster = with_progress(run.previous.cluster(cluster.name), cluster, directory)
-        located = locate(run.previous.cluster(cluster.name), cluster, directory)
+        cluster = with_progress(record, cluster, directory)
+        located = locate(record, cluster, directory)
     if not located:
         return cluster
     cluster, backup = located

@@ -114,10 +114,7 @@ class UpdateReview:
     def _complete_from_state(self) -> None:
         """Give the clusters their running version and their adoption, and tell the run of them."""
         clusters = tuple(
-            adoption.from_record(
-                self._previous.cluster(cluster.name),
-                _with_running_version(self._previous.cluster(cluster.name), cluster),
-            )
+            _completed(self._previous.cluster(cluster.name), cluster)
             for cluster in self.configuration.clusters
         )
         self._observed = Observed(replace(self.configuration, clusters=clusters))
@@ -152,24 +149,18 @@ class UpdateReview:
         clusters = {cluster.name: cluster for cluster in self.configuration.clusters}
         for report in await asyncio.to_thread(observer.reports):
             cluster = clusters.get(report.cluster.name)
+            record = self._previous.cluster(report.cluster.name)
             # Members that are still to be adopted differ from the state in everything.
-            if not cluster or adoption.pending(self._previous.cluster(cluster.name), cluster):
+            if not cluster or adoption.pending(record, cluster):
                 continue
             for text in dependents.warnings((row.name, row.facts) for row in report.rows):
                 self._warn(text)
             # Members that move were asked at their former addresses.
-            if not moves.unfinished(self._previous.cluster(cluster.name), cluster):
-                asked = [
-                    each.operation
-                    for each in requests.asked(self._previous.cluster(cluster.name), cluster)
-                ]
-                for text in warnings(
-                    report, planned_changes(self._previous.cluster(cluster.name), cluster), asked
-                ):
+            if not moves.unfinished(record, cluster):
+                asked = [each.operation for each in requests.asked(record, cluster)]
+                for text in warnings(report, planned_changes(record, cluster), asked):
                     self._warn(text)
-                if remark := already_done.remark(
-                    self._previous.cluster(cluster.name), cluster, report
-                ):
+                if remark := already_done.remark(record, cluster, report):
                     pulumi.info(self._words(remark))
                 line = self._run.invoked.line
                 remark = zones.handover(
@@ -206,18 +197,12 @@ class UpdateReview:
         ]
         directories = {(each.node.address, each.data_dir) for each in own}
         displaced = {
-            name
-            for name in self._undeclared()
-            if {*self._previous.cluster(name).peer_urls.values()} & {each.peer_url for each in own}
-            or directories
-            & {
-                (each.address, each.data_dir)
-                for each in self._previous.cluster(name).instances.values()
-            }
+            record.name
+            for record in map(self._previous.cluster, self._undeclared())
+            if {*record.peer_urls.values()} & {each.peer_url for each in own}
+            or directories & {(each.address, each.data_dir) for each in record.instances.values()}
         }
-        return self._previous.only(
-            displaced | {cluster.name for cluster in self.configuration.clusters}
-        )
+        return self._previous.only(displaced | {each.name for each in self.configuration.clusters})
 
     async def _warn_of_undeclared(self, _: object) -> Any:
         """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
@@ -342,6 +327,10 @@ class Review(UpdateReview):
     def plan(self) -> Configuration:
         """What to register."""
         return self.configuration
+
+
+def _completed(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+    return adoption.from_record(previous, _with_running_version(previous, cluster))
 
 
 def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
