@@ -91,6 +91,13 @@ def reverted(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
             yield Request(change, Text("{etcd_version} cannot go back"))
 
 
+def further(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
+    """The join of instances that no update has declared yet, beside one that is under way."""
+    new = [each.name for each in previous.joining(cluster) if each.name not in previous.instances]
+    if Operation.GROW in previous.under_way:
+        yield from _named(Operation.GROW, new, "cannot join")
+
+
 def has_reached_version(previous: ClusterRecord, cluster: Cluster) -> bool:
     """Whether a member is known to run the declared minor version."""
     return cluster.settings.minor in map(minor_of, _running(previous, cluster))

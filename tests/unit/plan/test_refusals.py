@@ -10,6 +10,7 @@ import pytest
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import export, record_of, stack_of, state_after
@@ -157,3 +158,21 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
         stack_of(before), [model_of(numbers, learner=not promoted)], learner_conflicts
     )
     assert len(errors) == refused
+
+
+@pytest.mark.parametrize(
+    ("change", "version"), [(Operation.UPGRADE, "3.7.1"), (Operation.DOWNGRADE, "3.5.35")]
+)
+def test_a_half_done_join_lets_no_further_member_into_a_change_of_version(change, version):
+    unjoined = {"etcd-2-member", "etcd-2-rollout"}
+    before = recorded(cluster(2, version="3.6.14"))
+    joining = record_of(state_after(before, without=lambda each: each.name in unjoined))
+    assert joining.under_way == {Operation.GROW}
+    assert not [*conflicts.problems(joining, cluster(3, version="3.6.14"))]
+    (found,) = conflicts.problems(joining, cluster(3, version=version))
+    assert found.fix.endswith("[rule: version-during-join]")
+
+    both = dataclasses.replace(joining, under_way=joining.under_way | {change})
+    (found,) = conflicts.problems(both, cluster(3, version=version))
+    assert found.problem == f"etcd-3 cannot join while the {change.noun} has not finished"
+    assert not [*conflicts.problems(both, cluster(2, version=version))]
