@@ -177,7 +177,12 @@ class Row:
         """Whether it is healthy, or is running and only cannot be queried from here."""
         if not self.observed.error:
             return self.observed.healthy
-        return self.facts.unit == "active" if self.facts else self.observed.reached
+        if self.facts:
+            return self.facts.unit == "active"
+        if self.observed.was_queried:
+            return self.observed.reached
+        # Without a login, an unmanaged member is not queried, so nothing shows that it is down.
+        return not self.observed.never_started
 
     @property
     def is_waiting(self) -> bool:

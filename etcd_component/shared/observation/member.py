@@ -10,6 +10,8 @@ from etcd_component.etcd_api.metrics import is_serving, metric_in, server_id_in,
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 
+_NOT_QUERIED = "not queried"
+
 
 @dataclass(frozen=True)
 class ObservedMember:
@@ -29,7 +31,7 @@ class ObservedMember:
     # The connection.
     address: str = ""
     """Where it was queried, for messages."""
-    error: str = "not queried"
+    error: str = _NOT_QUERIED
     """Why it did not answer; empty if it did."""
     is_silent: bool = False
     """Whether it accepts connections without answering, as while it defragments at its start."""
@@ -142,6 +144,11 @@ class ObservedMember:
             sends_snapshot=sends_to_peer or is_serving(text, "Snapshot"),
             started=value("process_start_time_seconds"),
         )
+
+    @property
+    def was_queried(self) -> bool:
+        """Whether the observer has tried to get an answer."""
+        return self.error != _NOT_QUERIED
 
     @property
     def never_started(self) -> bool:

@@ -193,3 +193,11 @@ def test_a_voter_that_never_started_is_away(well):
     members = (*well.status.members, Member(9, "", ("https://10.0.0.9:2380",), ()))
     report = analyze(replace(well, status=ClusterStatus(members)))
     assert report.situation.troubles == {Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER}
+
+
+def test_an_unmanaged_voter_that_was_not_queried_does_not_count_as_down(well):
+    other = Member(99, "other", ("https://10.10.10.99:2380",), ("https://10.10.10.99:2379",))
+    seen = with_facts(well, 1, members=(*well.status.members, other))
+    report = analyze(replace(seen, status=ClusterStatus(error="the login failed")))
+    assert report.voters == 4
+    assert not report.situation.troubles
