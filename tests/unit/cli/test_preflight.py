@@ -82,6 +82,10 @@ class Stack:
                 ("Monitor", "etcd-owner", "the monitor's"),
             )
         ]
+        parent = f"{OWN}:Cluster"
+        resources += (
+            {"urn": f"urn:pulumi:prod::etcd::{parent}::{name}", "type": parent} for name in owners
+        )
         role = {"type": "command:remote:Command", "inputs": {"delete": "etcd-node drop-role"}}
         stem = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$command:remote:Command"
         resources.append(role | {"urn": f"{stem}::etcd-role-owner"})

@@ -72,7 +72,9 @@ def test_deferred_backup_may_be_replaced():
 
 
 def test_cluster_that_may_have_members_is_not_new():
-    only_the_id = state_after(created(), without=lambda each: each.name != "etcd-owner")
+    only_the_id = state_after(
+        created(), without=lambda each: each.name not in {"etcd", "etcd-owner"}
+    )
     assert backs_up_and_rolls(recorded(MODEL, before=only_the_id))
     assert backs_up_and_rolls(recorded(MODEL, before=None))
     restored = cluster(3, backup=Backup(), restore=Restore(1, "latest", backup="latest"))
