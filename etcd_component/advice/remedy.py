@@ -13,6 +13,8 @@ from etcd_component.advice.text import Part, Text, aside, join, parts, render
 class Change(Enum):
     """An edit whose value the message does not name."""
 
+    SET = "set"
+    """To a value that the words around it describe, or that the reader chooses."""
     RAISE = "raise"
     DELETE = "delete"
     REVERT = "revert"
@@ -97,11 +99,16 @@ class Remedy(Text):
         Remedy("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
 
     A step counts even if the template does not name it, and a remedy may have no words at all.
-    So decide by `steps`, never by the string.
+    So decide by `steps`, never by the string. With words added after it, it stays a remedy.
     """
 
     is_partial = False
     """Whether the problem may outlast the steps, as when they only clear the way for its cure."""
+
+    def __add__(self, other: str) -> Remedy:
+        remedy = Remedy("{first}{rest}", first=self, rest=other)
+        remedy.is_partial = self.is_partial
+        return remedy
 
     @property
     def steps(self) -> tuple[Step, ...]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.model import ROOT
@@ -70,8 +71,11 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
     if not stores:
         yield Finding(
             f"the old etcd was not found ({_reasons(machines)})",
-            "if it is stopped, start it, because only there can a forgotten Patroni be seen;"
-            f" {elsewhere}",
+            by_hand(
+                Action.OTHER,
+                "if it is stopped, start it, because only there can a forgotten Patroni be seen;"
+                f" {elsewhere}",
+            ),
         )
         return
     holders = {
@@ -86,7 +90,9 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
         return
     prefixes = sorted({scope.prefix for scope in scopes_in(stores)})
     if not prefixes:
-        fix = f"look up the old etcd in Patroni's former configuration; {elsewhere}"
+        fix = by_hand(
+            Action.LOOK, f"look up the old etcd in Patroni's former configuration; {elsewhere}"
+        )
         yield Finding("the etcd on these machines has no keys of Patroni", fix)
         return
     whole = sorted({client_prefix(prefix, prefixes) for prefix in prefixes})
@@ -95,14 +101,17 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
         ("--scope", question.only, whole),
     ):
         for prefix in sorted({*given} - {*known}):
-            fix = f"write one of {', '.join(known)}"
+            fix = by_hand(Action.OTHER, f"write one of {', '.join(known)}")
             yield Finding(f"{flag}: the old etcd has no scope {prefix}", fix)
 
 
 def _of_new(machines: Sequence[Machine]) -> Iterator[Finding]:
     if all(store.error for store in _stores(machines)):
         problem = f"the new cluster was not read ({_reasons(machines)})"
-        yield Finding(problem, "run `etcd-cluster status`, and follow its advice")
+        yield Finding(
+            problem,
+            Remedy("run {status}, and follow its advice", status=Command("etcd-cluster status")),
+        )
 
 
 def _moves(

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.cli import inspect_flags, inspect_steps, inspect_text
 from etcd_component.cli.inspect_beside import Proposal, is_beyond_adoption, propose, uses_v2
 from etcd_component.inventory import load
@@ -119,7 +120,9 @@ def _of_machines(answers: Sequence[Inspection]) -> _Findings:
     for answer in answers:
         host = answer.node.address
         if answer.error:
-            fix = "check its address, and the login (--ssh-user, --ssh-port, --ssh-key)"
+            fix = by_hand(
+                Action.LOOK, "check its address, and the login (--ssh-user, --ssh-port, --ssh-key)"
+            )
             yield host, Finding(f"it was not inspected: {answer.error}", fix)
         elif not answer.running:
             yield host, NOTHING_RUNS
@@ -132,9 +135,10 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
     place, seen = f"cluster {described.name}", {found.member_id for found in members}
     missing = [each for each in members[0].members if each.started and each.id not in seen]
     for member in missing:
-        fix = (
+        fix = by_hand(
+            Action.OTHER,
             f"add {endpoint(member.peer_url)[0]} to the command; if it is gone for good, run"
-            f" `etcdctl member remove {member.id:x}`"
+            f" `etcdctl member remove {member.id:x}`",
         )
         yield place, Finding(f"the inventory lacks {member.label} at {member.peer_url}", fix)
     if len(described.hosts) < len(members):
@@ -144,7 +148,7 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
     for found in members:
         # With logins by certificate name, no password can be tried.
         access = Access() if obstacles(found) else found.access
-        fix = "give it with --root-password-file or --ask-root-password"
+        fix = by_hand(Action.OTHER, "give it with --root-password-file or --ask-root-password")
         if access.login == REFUSED:
             source = f"in {access.password_file}" if access.password_file else "that was given"
             yield place, Finding(f"root's password is not the one {source}", fix)
@@ -160,7 +164,10 @@ def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings
     try:
         (cluster,) = load({"inventory": inventory}.get, {}, offline=True).clusters
     except InvalidInventory as invalid:
-        yield from ((each.location, Finding(each.problem, each.fix)) for each in invalid.errors)
+        yield from (
+            (each.location, Finding(each.problem, by_hand(Action.OTHER, each.fix)))
+            for each in invalid.errors
+        )
         return
     instances = {instance.node.address: instance for instance in cluster.instances}
     for found in members:

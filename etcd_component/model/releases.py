@@ -8,6 +8,7 @@ from importlib import resources
 from typing import Any
 
 from etcd_component.advice import clients
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import (
@@ -125,9 +126,9 @@ def checksums_url(version: str) -> str:
     return f"https://github.com/etcd-io/etcd/releases/download/v{version}/SHA256SUMS"
 
 
-def how_to_add(version: str) -> str:
+def how_to_add(version: str) -> Remedy:
     """What to do about a release whose checksums are unknown."""
-    return either("add the line ", "add ") + checksums_to_set(version)
+    return by_hand(Action.OTHER, either("add the line ", "add ") + checksums_to_set(version))
 
 
 def checksums_to_set(version: str) -> str:

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
@@ -18,9 +19,12 @@ from etcd_component.status.inspection import Inspection, inspect
 
 _MEMBER_IS_DOWN = Finding(
     NOTHING_RUNS.problem,
-    Text(
-        "start it, or correct the address; if its data is lost, remove its member with `etcdctl"
-        " member remove`, and delete its {line}"
+    by_hand(
+        Action.OTHER,
+        Text(
+            "start it, or correct the address; if its data is lost, remove its member with `etcdctl"
+            " member remove`, and delete its {line}"
+        ),
     ),
 )
 """For one machine, while others have members."""
@@ -60,7 +64,7 @@ def _first(
     cluster: Cluster, answers: Mapping[Instance, Inspection], checksums: releases.Checksums
 ) -> Inspected:
     if not any(answer.running or answer.error for answer in answers.values()):
-        fix = Text("{fix}; to create a new cluster, delete {etcd_adopt}", fix=NOTHING_RUNS.fix)
+        fix = Remedy("{fix}; to create a new cluster, delete {etcd_adopt}", fix=NOTHING_RUNS.fix)
         _refuse((each, [Finding(NOTHING_RUNS.problem, fix)]) for each in answers)
     chosen = {each: _member(cluster, each, answer) for each, answer in answers.items()}
     _refuse(
@@ -114,7 +118,7 @@ def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found |
     if answer.error:
         return Finding(
             f"the machine cannot be inspected: {answer.error}",
-            "check its address and login; an adoption needs all members",
+            by_hand(Action.LOOK, "check its address and login; an adoption needs all members"),
         )
     chosen = choose(answer.running, wanted(cluster, instance))
     return _MEMBER_IS_DOWN if chosen is NOTHING_RUNS else chosen

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
@@ -193,13 +194,17 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
 
 def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
     seconds = machine.node.login.boot_seconds
-    fix: str = Text(
-        "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
+    fix = by_hand(
+        Action.LOOK,
+        Text(
+            "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
+        ),
     )
     if answer.mismatch:
-        fix = (
+        fix = by_hand(
+            Action.DECIDE,
             "if that machine was reinstalled, compare the fingerprint on its console, and replace"
-            " its host key in known_hosts, or where the program gives it"
+            " its host key in known_hosts, or where the program gives it",
         )
     if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
         fix += Text(

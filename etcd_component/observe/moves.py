@@ -4,6 +4,7 @@ import re
 import shlex
 from pathlib import Path
 
+from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Instance, Monitor
 from etcd_component.model.errors import ConfigurationError
@@ -36,21 +37,27 @@ def refusal(
     other = record.get("name", "")
     if answer.mismatch:
         reason = answer.problem
-        fix: str = Text(
-            "check address and {etcd_seq}; if they are right, put that machine's key into"
-            " known_hosts"
+        fix = by_hand(
+            Action.LOOK,
+            Text(
+                "check address and {etcd_seq}; if they are right, put that machine's key into"
+                " known_hosts"
+            ),
         )
     elif answer.problem:
         reason = Text("no SSH login ({problem})", problem=answer.problem)
-        fix = Text("check the address, and {ansible_host} if it is set")
+        fix = by_hand(Action.LOOK, Text("check the address, and {ansible_host} if it is set"))
     elif names_instance(record, instance.cluster, instance.name, owner):
         return None
     elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:
         reason = f"this machine is {other}, and the number of a member cannot change"
-        fix = Text("give this address {etcd_seq:{seq}}", seq=previous.instances[other].seq)
+        fix = Remedy(
+            "give this address {seq}",
+            seq=Edit("etcd_seq", previous.instances[other].seq, instance.name),
+        )
     else:
         reason = f"its data is not in {instance.data_dir} there"
-        fix = "check the address, and mount its data disk"
+        fix = by_hand(Action.LOOK, "check the address, and mount its data disk")
     return moves.refusal(previous, instance, reason, fix)
 
 

@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Restore
 from etcd_component.plan.restore import pending
@@ -19,25 +20,26 @@ def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the snapshot on this machine cannot be restored."""
     wanted = pending(previous, cluster)
     if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):
-        problem, fix = fault
-        yield Finding(Text("{etcd_restore}: {problem}", problem=problem), fix)
+        yield Finding(Text("{etcd_restore}: {problem}", problem=fault.problem), fault.fix)
 
 
-def _fault(wanted: Restore, quota: int) -> tuple[str, str] | None:
+def _fault(wanted: Restore, quota: int) -> Finding | None:
     """Problem and fix; None if the file can be restored."""
     file = Path(wanted.file)
     if not paths.is_file(file):
-        return (
+        return Finding(
             f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
-            "`etcd-cluster backups` lists the backups",
+            by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
         )
     if not os.access(file, os.R_OK):
-        return f"{file} cannot be read", "give your user access to it"
+        return Finding(
+            f"{file} cannot be read", by_hand(Action.OTHER, "give your user access to it")
+        )
     if is_encrypted(file):
-        fix = "add its passphrase or identity"
-        return None if wanted.keys else (f"{file.name} is encrypted", fix)
+        fix = by_hand(Action.OTHER, "add its passphrase or identity")
+        return None if wanted.keys else Finding(f"{file.name} is encrypted", fix)
     try:
         return over_quota(file.name, database_file.check(file).size, quota)
     except (database_file.Damaged, OSError) as error:
-        fix = "copy it again, or set `from` to another snapshot"
-        return f"{file.name} cannot be restored: {error}", fix
+        fix = by_hand(Action.OTHER, "copy it again, or set `from` to another snapshot")
+        return Finding(f"{file.name} cannot be restored: {error}", fix)

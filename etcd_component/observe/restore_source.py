@@ -224,7 +224,7 @@ def _require_usable(cluster: Cluster, wanted: Restore, backup: Entry) -> None:
             reason, Text("set {etcd_version} to {version} or newer", version=backup.version)
         )
     if excess := over_quota(backup.name, backup.size, cluster.settings.quota_bytes):
-        raise InvalidValue(*excess)
+        raise InvalidValue(excess.problem, excess.fix)
     known = {key.recipient for key in wanted.keys}
     if backup.recipients and known.isdisjoint(backup.recipients):
         present = f"the key of {' and '.join(sorted(known))}" if known else "no key"

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -26,9 +27,10 @@ def _auth(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
                 "{etcd_auth} is false, but authentication can only stay off after an adoption,"
                 " until it is turned on"
             ),
-            Text(
-                "delete {etcd_auth}, and declare the users of your clients in {etcd_clients} or"
-                " {etcd_users}"
+            Remedy(
+                "delete {auth}, and declare the users of your clients in {clients} or {etcd_users}",
+                auth=Edit("etcd_auth", Change.DELETE),
+                clients=Edit("etcd_clients", Change.SET),
             ),
         )
 
@@ -43,14 +45,14 @@ def _certificates(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding
                 "{etcd_ca_key} is required while the CA of {etcd_ca_cert} signs, because the"
                 " members have no certificates from before an adoption"
             ),
-            Text("set it as a secret, or restore {etcd_ca_signing}"),
+            by_hand(Action.OTHER, Text("set it as a secret, or restore {etcd_ca_signing}")),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
         yield Finding(
             Text(
                 "no certificate can be issued for {new} without {etcd_ca_key}", new=join_words(new)
             ),
-            Text("set it as a secret, or {rotate}", rotate=_rotate(cluster)),
+            by_hand(Action.OTHER, Text("set it as a secret, or {rotate}", rotate=_rotate(cluster))),
         )
 
 

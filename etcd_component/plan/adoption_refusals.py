@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
 from etcd_component.model.adoption import Adoption
@@ -61,7 +61,12 @@ def _lost(cluster: Cluster) -> Iterator[Finding]:
                 names=join_words(lost),
             ),
             ruling.named(
-                Text("remove lost members with `etcdctl member remove`, and delete their {lines}")
+                by_hand(
+                    Action.OTHER,
+                    Text(
+                        "remove lost members with `etcdctl member remove`, and delete their {lines}"
+                    ),
+                )
             ),
         )
 

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice import clients
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login, numbers
 from etcd_component.inventory.running import running_release
@@ -53,7 +54,7 @@ def problems(settings: Settings, found: Found) -> Iterator[Finding]:
                 version=version,
                 install=settings.install,
             ),
-            Text("set {etcd_install} to archive or upload"),
+            Remedy("set {install} to archive or upload", install=Edit("etcd_install", Change.SET)),
         )
     elif not settings.archive_sha256:
         problem = f"the adoption upgrades etcd to {version}, whose checksum is unknown"

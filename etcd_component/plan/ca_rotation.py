@@ -6,6 +6,7 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Cluster
 from etcd_component.plan import ca_renewal
@@ -68,7 +69,10 @@ def _too_early(cluster: Cluster) -> Finding:
                 " CA {issuer} cannot take its place yet",
                 issuer=settings.issuer,
             ),
-            Text("keep that CA, by default 1, before any new one in {etcd_ca_trusted}"),
+            Remedy(
+                "keep that CA, by default 1, before any new one in {ca_trusted}",
+                ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+            ),
         )
     if len(settings.authorities) > 1:
         listed = " and ".join(map(str, settings.authorities))
@@ -79,9 +83,12 @@ def _too_early(cluster: Cluster) -> Finding:
                 signer=signer,
                 listed=listed,
             ),
-            Text(
-                "restore {etcd_ca_signing}, list all of them in {etcd_ca_trusted}, run `pulumi"
-                " up`, and then repeat this edit{external}",
+            Remedy(
+                "restore {ca_signing}, list all of them in {ca_trusted}, run {up}, and then"
+                " repeat this edit{external}",
+                ca_signing=Edit("etcd_ca_signing", Change.REVERT),
+                ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+                up=UP,
                 external=external,
             ),
         )
@@ -91,11 +98,14 @@ def _too_early(cluster: Cluster) -> Finding:
             " are in use and would be rejected",
             signer=signer,
         ),
-        Text(
-            "list both CAs in {etcd_ca_trusted} and the old one in {etcd_ca_signing}, and run"
-            " `pulumi up`; set {etcd_ca_signing:{signer}}, and run `pulumi up`; then repeat this"
-            " edit{external}",
-            signer=signer,
+        Remedy(
+            "list both CAs in {ca_trusted} and the old one in {ca_signing}, and run {up}; set"
+            " {new_ca_signing}, and run {again}; then repeat this edit{external}",
+            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+            ca_signing=Edit("etcd_ca_signing", Change.SET),
+            up=UP,
+            new_ca_signing=Edit("etcd_ca_signing", signer),
+            again=UP,
             external=external,
         ),
     )

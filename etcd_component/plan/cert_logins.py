@@ -8,6 +8,7 @@ a CA at once, wherever an update is interrupted.
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
@@ -60,7 +61,7 @@ def shared_ca(clusters: Iterable[Cluster], _: ClusterRecord, cluster: Cluster) -
         if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
             yield Finding(
                 f"cluster {other.name} has the same CA, so its clients could log in here",
-                Text("give each cluster its own {etcd_ca_cert}, or none"),
+                by_hand(Action.OTHER, Text("give each cluster its own {etcd_ca_cert}, or none")),
             )
 
 
@@ -115,12 +116,13 @@ def _not_yet(previous: ClusterRecord, cluster: Cluster) -> Finding:
     )
     signers = previous.pki.signers
     if all(map(are_for_logins, signers)) and not _ordinary(previous, cluster):
-        step = "run `pulumi up` to remove that CA"
+        step = Remedy("run {up} to remove that CA", up=UP)
     else:
-        step = f"rotate to a new CA with the steps of {_PAGE}"
-    fix = Text(
-        "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate, and"
-        " {step}; then repeat this edit",
+        step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")
+    fix = Remedy(
+        "set {cert_logins}, leave out the clients that log in by certificate, and {step};"
+        " then repeat this edit",
+        cert_logins=Edit("etcd_cert_logins", "prepare"),
         step=step,
     )
     return Finding(problem, fix)
@@ -134,18 +136,22 @@ def _unfit(cluster: Cluster, authority: Authority) -> Finding:
                 " that is named root would be root",
                 risk=_RISK,
             ),
-            Text(
-                "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
-                ' "OU={unit}" in its subject ({page})',
-                unit=LOGIN_UNIT,
-                page=_PAGE,
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
+                    ' "OU={unit}" in its subject ({page})',
+                    unit=LOGIN_UNIT,
+                    page=_PAGE,
+                ),
             ),
         )
     unused = max(each for each in cluster.settings.authorities if isinstance(each, int)) + 1
     return Finding(
         Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
-        Text(
-            "put {unused} in its place in {etcd_ca_trusted}, which generates another",
+        Remedy(
+            "put {unused} in its place in {ca_trusted}, which generates another",
+            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
             unused=unused,
         ),
     )

@@ -5,7 +5,7 @@ No trial shows this: the agent and the peers use TLS 1.3, which ignores the sett
 
 from collections.abc import Iterator
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.model import Cluster
 from etcd_component.render import yaml_text
 from etcd_component.shared.machine.finding import Finding
@@ -14,7 +14,10 @@ from etcd_component.state.records.cluster import ClusterRecord
 _ONLY_RSA = Finding(
     "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so clients"
     " with TLS 1.2 would be refused",
-    Text("add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in {etcd_options}"),
+    Remedy(
+        "add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in {options}",
+        options=Edit("etcd_options", Change.SET),
+    ),
 )
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.inventory.checks.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
@@ -22,7 +23,11 @@ def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
                 "{fault}, so no backup can be taken before {etcd_version} changes",
                 fault=ca_renewal.fault(previous),
             ),
-            f'keep "{running.version}" until an update has replaced the CA',
+            Remedy(
+                'keep "{version}" until an update has replaced the CA',
+                edit=Edit("etcd_version", running.version),
+                version=running.version,
+            ),
         )
     elif ca_renewal.stays_expired(cluster) and _needs_etcd(previous, cluster):
         yield Finding(

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Edit, Remedy
+from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -66,8 +66,8 @@ def problems(previous: ClusterRecord, cluster: Cluster, restored: int) -> Iterat
 
 def _way_back(
     previous: ClusterRecord, cluster: Cluster, restored: int, missed: list[Instance]
-) -> str:
-    """What the inventory lacks for their return; empty if nothing."""
+) -> Remedy | None:
+    """What the inventory lacks for their return; None if nothing."""
     current = [
         member.name
         for member in previous.instances.values()
@@ -76,13 +76,10 @@ def _way_back(
     lost = {instance.name for instance in cluster.instances if instance.lost}
     remaining = [name for name in current if name not in lost]
     if current and not remaining:
-        return Text(
-            "all members with the restored data are lost; {fix}",
-            fix=Remedy(
-                "to go on with the former data, set {restore}, or restore a newer backup under"
-                " that number",
-                restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
-            ),
+        return Remedy(
+            "all members with the restored data are lost; to go on with the former data, set"
+            " {restore}, or restore a newer backup under that number",
+            restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
         )
     edits = [
         _rejoining(instance, used + 1)
@@ -92,14 +89,17 @@ def _way_back(
     fixes = [Text("set {edits}", edits=join_words(edits))] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):
         fixes.append(
-            Text(
-                "keep {remaining} in the {inventory} until the rejoin is done",
-                remaining=join_words(remaining),
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "keep {remaining} in the {inventory} until the rejoin is done",
+                    remaining=join_words(remaining),
+                ),
             )
         )
     if not fixes:
-        return ""
-    return Text(
+        return None
+    return Remedy(
         "to rejoin with the restored data, {fixes} (a copy of the former data is kept); or put"
         " {etcd_lost:true} back",
         fixes=join(", and ", fixes),

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
@@ -58,8 +59,9 @@ def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
         yield Finding(
             f"{join_words(names)} cannot get a new address with the certificate from before the"
             " adoption",
-            Text(
-                "set {etcd_ca_key} in the same edit, so that one can be issued for the new address"
+            Remedy(
+                "set {ca_key} in the same edit, so that one can be issued for the new address",
+                ca_key=Edit("etcd_ca_key", Change.SET),
             ),
         )
 
@@ -98,7 +100,7 @@ def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
 
 
 def refusal(
-    previous: ClusterRecord, instance: Instance, reason: str, fix: str
+    previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy
 ) -> ConfigurationError:
     """The error for a new address at which the member's data was not found."""
     name, location = instance.name, instance.node.address
@@ -123,7 +125,7 @@ def refusal(
             location=location,
             reason=reason,
         ),
-        Text(
+        Remedy(
             "{fix}. If this is another machine that replaces it, {replacement}",
             fix=fix,
             replacement=replacement,

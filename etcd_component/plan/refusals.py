@@ -6,6 +6,7 @@ end a preview only.
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.model import Cluster
@@ -59,7 +60,10 @@ def learner_conflicts(previous: ClusterRecord, cluster: Cluster) -> Iterator[Fin
         yield Finding(
             f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
             f" member joins as a learner, and etcd allows {allowed} at a time",
-            f"promote or remove {join_words(learners)} in an update of its own first",
+            by_hand(
+                Action.OTHER,
+                f"promote or remove {join_words(learners)} in an update of its own first",
+            ),
         )
 
 
@@ -108,8 +112,11 @@ def _lost(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
         yield Finding(
             f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
             f" (quorum {quorum.quorum(len(voters))})",
-            Text(
-                "restart one of them, or correct its address if that has changed; if they are lost"
-                " for good, restore the data of a survivor ({etcd_restore})"
+            by_hand(
+                Action.DECIDE,
+                Text(
+                    "restart one of them, or correct its address if that has changed; if they are"
+                    " lost for good, restore the data of a survivor ({etcd_restore})"
+                ),
             ),
         )

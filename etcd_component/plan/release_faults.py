@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice import clients
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors, versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
@@ -59,8 +60,9 @@ def _locked_out_patroni(settings: Settings) -> Finding | None:
     return Finding(
         f"etcd {settings.version} lists its members only for the role root, so no release of"
         f" Patroni can start as {_some(names)}",
-        Text(
+        Remedy(
             'choose a later release, such as {etcd_version:"{newest}"}',
+            edit=Edit("etcd_version", releases.newest(settings.minor)),
             newest=releases.newest(settings.minor),
         ),
     )

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
@@ -30,11 +31,19 @@ def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> I
                 "{etcd_restore}: rm_former_data would delete the former data before the restored"
                 " data has been checked"
             ),
-            f"{older if last else ''}delete rm_former_data, and set it once restore"
-            f" {number} is done",
+            Remedy(
+                "{older}delete rm_former_data, and set it once restore {number} is done",
+                edit=Edit("etcd_restore.rm_former_data", Change.DELETE),
+                older=older if last else "",
+                number=number,
+            ),
         )
     began = Text("{etcd_restore}: restore {number} began on", number=number)
-    anew = f"set number: {number + 1} to begin with another member"
+    anew = Remedy(
+        "set number: {number} to begin with another member",
+        edit=Edit("etcd_restore.number", number + 1),
+        number=number + 1,
+    )
     # The data may be on a lost machine only.
     for instance in cluster.instances:
         if instance.lost and previous.of(instance.name).restore.prepared == number:
@@ -59,7 +68,7 @@ def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> I
                 "{etcd_restore}: {survivor} is lost or not in the {inventory}",
                 survivor=wanted.survivor,
             ),
-            f"choose one of {join_words(present)}",
+            by_hand(Action.DECIDE, f"choose one of {join_words(present)}"),
         )
 
 
@@ -74,8 +83,9 @@ def _of_former(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
                 "{etcd_restore}: restore {last} was done before, so nothing would be restored",
                 last=last,
             ),
-            Text(
+            Remedy(
                 "set number: {number} for another restore, or delete {etcd_restore}",
+                edit=Edit("etcd_restore.number", last + 1),
                 number=last + 1,
             ),
         )

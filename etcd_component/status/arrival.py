@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.shared.adoption.patroni import Scope, slot_name
 from etcd_component.shared.machine.finding import Finding
 
@@ -55,7 +55,7 @@ def obstacles(move: Move) -> list[Finding]:
         return []
     if len({scope.system_id for scope in move.old if scope.servers} - {""}) > 1:
         problem = "different PostgreSQL clusters have this prefix in the old etcds"
-        return [Finding(problem, f"check each by hand, as in {_BY_HAND}")]
+        return [Finding(problem, by_hand(Action.LOOK, f"check each by hand, as in {_BY_HAND}"))]
     on_the_way = [*_left(move), *_absent(move)]
     # The pause and the client only matter for members that are still to come.
     preconditions = [*_pause(move), *_client(move)] if on_the_way else []
@@ -79,7 +79,11 @@ def _primaries(move: Move) -> Iterator[Finding]:
     if len(primaries) > 1:
         yield Finding(
             f"SEVERAL PRIMARIES take writes: {_names(primaries)}",
-            "at once, stop Patroni and then PostgreSQL on all but the one that applications use",
+            by_hand(
+                Action.OTHER,
+                "at once, stop Patroni and then PostgreSQL on all but the one that applications"
+                " use",
+            ),
         )
 
 
@@ -87,19 +91,27 @@ def _pause(move: Move) -> Iterator[Finding]:
     if any(scope.servers and not _is_paused(scope) for scope in move.old):
         yield Finding(
             "it is not paused in the old etcd, where a replica is promoted once the primary leaves",
-            "run `patronictl pause --wait` on a server that still uses the old etcd",
+            by_hand(
+                Action.OTHER,
+                "run `patronictl pause --wait` on a server that still uses the old etcd",
+            ),
         )
     if move.arrived and not _is_paused(move.new):
         yield Finding(
             "the pause has not carried over to the new cluster",
-            "run `patronictl pause --wait` on a server that uses the new cluster",
+            by_hand(
+                Action.OTHER, "run `patronictl pause --wait` on a server that uses the new cluster"
+            ),
         )
     elif move.new.is_paused is False:
         yield Finding(
             "the new cluster has its configuration without the pause, which ends the pause of each"
             " member that arrives",
-            "on a node of the new cluster, run `etcd-node etcdctl --user root del --prefix"
-            f" {move.new.prefix}`",
+            by_hand(
+                Action.OTHER,
+                "on a node of the new cluster, run `etcd-node etcdctl --user root del --prefix"
+                f" {move.new.prefix}`",
+            ),
         )
 
 
@@ -109,9 +121,10 @@ def _is_paused(scope: Scope) -> bool:
 
 def _client(move: Move) -> Iterator[Finding]:
     if move.missing_client:
-        fix = Text(
-            "add one of the kind patroni with the prefix {prefix} to {etcd_clients}, and run"
-            " `pulumi up`",
+        fix = Remedy(
+            "add one of the kind patroni with the prefix {prefix} to {clients}, and run {up}",
+            clients=Edit("etcd_clients", Change.SET),
+            up=UP,
             prefix=move.missing_client,
         )
         yield Finding("the new cluster has no client for it", fix)
@@ -119,34 +132,45 @@ def _client(move: Move) -> Iterator[Finding]:
 
 def _left(move: Move) -> Iterator[Finding]:
     if staying := move.left - move.arrived:
-        yield Finding(f"only in the old etcd: {_names(staying)}", f"follow {_SWITCH}")
+        yield Finding(
+            f"only in the old etcd: {_names(staying)}", by_hand(Action.OTHER, f"follow {_SWITCH}")
+        )
     if both := move.left & move.arrived:
         ttl = max(scope.ttl for scope in move.old)
         yield Finding(
             f"in both etcds: {_names(both)}",
-            f"check again in {ttl} seconds, when keys that Patroni no longer renews have expired",
+            by_hand(
+                Action.OTHER,
+                f"check again in {ttl} seconds, when keys that Patroni no longer renews have"
+                " expired",
+            ),
         )
 
 
 def _absent(move: Move) -> Iterator[Finding]:
     seen, flag = len(move.arrived | move.left), f"--members {move.new.prefix}="
-    start = f"read Patroni's log on the missing servers, and start it as in {_SWITCH}"
+    start = by_hand(
+        Action.LOOK, f"read Patroni's log on the missing servers, and start it as in {_SWITCH}"
+    )
     if move.expected is not None:
         if seen < move.expected:
             which = f" ({_names(move.absent)})" if move.absent else ""
             count = f"{move.expected - seen} of {move.expected} members"
             yield Finding(f"in neither etcd: {count}{which}", start)
         elif seen > move.expected:
-            yield Finding(f"it has {seen} members, not {move.expected}", f"correct {flag}NUMBER")
+            yield Finding(
+                f"it has {seen} members, not {move.expected}",
+                by_hand(Action.OTHER, f"correct {flag}NUMBER"),
+            )
     elif not seen:
-        yield Finding("it has no member in either etcd", f"{start}; if it is unused, add {flag}0")
+        yield Finding("it has no member in either etcd", start + f"; if it is unused, add {flag}0")
     elif move.absent:
-        fix = f"{start}; if they are gone for good, add {flag}{seen}"
+        fix = start + f"; if they are gone for good, add {flag}{seen}"
         yield Finding(f"in neither etcd: {_names(move.absent)}", fix)
     elif not all(scope.roster for scope in move.old):
         yield Finding(
             "the old etcd has no list of its members, so a stopped Patroni would go unnoticed",
-            f"count its servers, and add {flag}NUMBER",
+            by_hand(Action.OTHER, f"count its servers, and add {flag}NUMBER"),
         )
 
 
@@ -155,7 +179,10 @@ def _new_scope(move: Move) -> Iterator[Finding]:
     if move.elsewhere:
         yield Finding(
             f"its PostgreSQL appears under {_names(move.elsewhere)} in the new cluster",
-            "while Patroni is paused, give it back its `namespace` and `scope`, and restart it",
+            by_hand(
+                Action.OTHER,
+                "while Patroni is paused, give it back its `namespace` and `scope`, and restart it",
+            ),
         )
     if not move.arrived:
         return
@@ -163,22 +190,31 @@ def _new_scope(move: Move) -> Iterator[Finding]:
     if systems and new.system_id not in {"", *systems}:
         yield Finding(
             f"in the new cluster, these keys belong to another PostgreSQL ({new.system_id})",
-            "two PostgreSQL clusters cannot share a prefix, so move this one to another etcd",
+            by_hand(
+                Action.OTHER,
+                "two PostgreSQL clusters cannot share a prefix, so move this one to another etcd",
+            ),
         )
     leader = next((server for server in new.servers if server.name == new.leader), None)
     if all(scope.is_standby for scope in move.old):
         if new.is_paused is None:
             yield Finding(
                 "it is a standby cluster, which does not write its configuration while paused",
-                "copy that as in docs/move-patroni.md#special-cases",
+                by_hand(Action.OTHER, "copy that as in docs/move-patroni.md#special-cases"),
             )
     elif leader is None or not (leader.is_running and leader.is_primary):
         yield Finding(
             "it has no leader in the new cluster, so a resume could promote a replica",
-            f"check that PostgreSQL runs on the primary, and follow {_SWITCH} there",
+            by_hand(
+                Action.LOOK,
+                f"check that PostgreSQL runs on the primary, and follow {_SWITCH} there",
+            ),
         )
     elif new.is_paused is None:
-        fix = f"check again in {new.ttl} seconds, then read Patroni's log on {new.leader}"
+        fix = by_hand(
+            Action.LOOK,
+            f"check again in {new.ttl} seconds, then read Patroni's log on {new.leader}",
+        )
         yield Finding("its leader has not yet written its configuration", fix)
 
 

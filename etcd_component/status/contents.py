@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, field
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.adoption.contents import KEY, Contents, Query, Store
@@ -56,10 +57,13 @@ def unread(stores: Sequence[Store]) -> list[Finding]:
     findings = (
         Finding(
             store.error,
-            "give it with --root-password-file or --ask-root-password"
-            if store.needs_login
-            else "start its members until it has a quorum, or see"
-            " docs/move-patroni.md#if-the-old-etcd-cannot-be-read",
+            by_hand(
+                Action.OTHER,
+                "give it with --root-password-file or --ask-root-password"
+                if store.needs_login
+                else "start its members until it has a quorum, or see"
+                " docs/move-patroni.md#if-the-old-etcd-cannot-be-read",
+            ),
         )
         for store in stores
         if store.needs_login or (store.error and store.cluster_id not in complete)

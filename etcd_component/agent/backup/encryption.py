@@ -29,5 +29,5 @@ def ensure_installed() -> None:
     packages.require(
         packages.install("age"),
         "backups are encrypted with the program age, which this machine lacks, and its package"
-        f" cannot be installed; {packages.WAYS_TO_AGE}. Then run `pulumi up` again",
+        " cannot be installed; " + packages.WAYS_TO_AGE + ". Then run `pulumi up` again",
     )

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
+from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import overlap
@@ -72,7 +72,6 @@ def authorization(
 
 
 def _refusal(held: Held, instance: str, owner: str) -> str:
-    fix: str
     if not held.name:
         # Each has another cure, and only the cluster shows which it was.
         fix = Remedy(
@@ -90,9 +89,13 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
             up=UP,
         )
     elif held.is_of_another(owner):
-        fix = "use the stack that manages it now, or adopt the cluster with a new stack"
+        fix = by_hand(
+            Action.OTHER, "use the stack that manages it now, or adopt the cluster with a new stack"
+        )
     else:
-        fix = Text("restore {etcd_seq} on its {host}, or correct the {host}'s address")
+        fix = by_hand(
+            Action.DECIDE, Text("restore {etcd_seq} on its {host}, or correct the {host}'s address")
+        )
     return Text(
         "this machine {described}, not {instance}; no changes were made. Fix: {fix}",
         described=held.described(owner),
@@ -138,7 +141,7 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
         return Finding(
             f"{held.name} belongs to another stack (or the state of this one was lost)",
             ruling.named(
-                Text(
+                Remedy(
                     "{adopt}; to delete that instance for good, run {removal} here",
                     adopt=ruling.remedy,
                     removal=removal,
@@ -149,9 +152,10 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
         return Use.OURS
     if owner and occupant in {Use.NEVER_JOINED, Use.REMOVED}:
         return occupant
-    fix = Text(
-        "restore {etcd_seq} on its {host}; to replace {name}, delete its {line}, run `pulumi up`,"
+    fix = Remedy(
+        "restore {seq} on its {host}; to replace {name}, delete its {line}, run `pulumi up`,"
         " then add this machine with its new {etcd_seq}",
+        seq=Edit("etcd_seq", Change.REVERT, held.name),
         name=held.name,
     )
     if occupant != Use.TAKES_PART:
@@ -162,12 +166,17 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
     return Finding(problem, fix)
 
 
+def another_directory(instance: str = "") -> Remedy:
+    """The fix for a data directory that cannot be used."""
+    return Remedy("set {data} to another directory", data=Edit("etcd_data", Change.SET, instance))
+
+
 def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) -> list[Finding]:
     """The ports that the instance `other` has already claimed."""
     return [
         Finding(
             f"the port {port} is claimed by {other} on this machine",
-            Text("choose another port in the {inventory}"),
+            by_hand(Action.OTHER, Text("choose another port in the {inventory}")),
         )
         for port in claimed
         if port in ports
@@ -179,7 +188,7 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[F
     if claimed and overlap(real, claimed):
         yield Finding(
             f"the data directory of {other} is {claimed}, which cannot be shared with {data}",
-            Text("set {etcd_data} to another directory"),
+            another_directory(),
         )
 
 
@@ -191,8 +200,9 @@ def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: 
     if not has_member or not record.get("name"):
         return Finding(
             f"{real} is not empty and does not belong to this instance",
-            Text(
-                "inspect it, then move its contents away, or set {etcd_data} to another directory"
+            by_hand(
+                Action.DECIDE,
+                "inspect it, then move its contents away, or " + another_directory(),
             ),
         )
     whose = f"{record['name']} of cluster {record.get('cluster', '')}"
@@ -202,5 +212,5 @@ def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: 
         whose += ", which has left the cluster"
     return Finding(
         f"{real} holds the data of {whose}",
-        Text("move it away, or set {etcd_data} to another directory"),
+        by_hand(Action.OTHER, "move it away, or " + another_directory()),
     )

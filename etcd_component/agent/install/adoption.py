@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.install import archive
@@ -52,7 +52,8 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
             return None, []
         if record.stage != CLAIMED:
             problem = f"{options.name} is being adopted with other settings than these"
-            return None, [Finding(problem, Text("restore {etcd_adopt}, its ports and {etcd_data}"))]
+            undo = Text("restore {etcd_adopt}, its ports and {etcd_data}")
+            return None, [Finding(problem, by_hand(Action.UNDO_EDIT, undo))]
     former_files.require_own_directory(subject.paths)
     return _inspect(options, cluster_id, options.version or None)
 

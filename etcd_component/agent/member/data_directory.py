@@ -8,7 +8,9 @@ import time
 from itertools import takewhile
 from pathlib import Path
 
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.claiming import another_directory
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -28,11 +30,10 @@ _SYSTEM = re.compile(
 )
 _NOT_DATA = ("lost+found", OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
+_ELSEWHERE = another_directory()
 
 
-def system_directory(
-    path: Path, real: Path, choose: str = Text("set {etcd_data} to another directory")
-) -> Finding | None:
+def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Finding | None:
     """The finding if this path cannot be a data directory; None if it can.
 
     `real` is the path with links resolved. Checks, creation and removal use that path; the links
@@ -43,7 +44,7 @@ def system_directory(
         if part.is_symlink():
             return Finding(
                 f"{path} cannot be resolved: the link {part} is broken",
-                Text("repair it, or {choose}", choose=choose),
+                by_hand(Action.OTHER, Text("repair it, or {choose}", choose=choose)),
             )
     # System directories contain the files of other programs.
     if _SYSTEM.fullmatch(str(real)):

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_directory, unit_names
 from etcd_component.agent.monitor import package
@@ -71,13 +71,16 @@ def _version(version: str) -> Iterator[Finding]:
     if not version:
         yield Finding(
             "the package sources of this machine have no victoria-metrics",
-            f"{_USE_DEBIAN}, or give this one a source that has {_OLDEST} or newer",
+            by_hand(
+                Action.OTHER,
+                f"{_USE_DEBIAN}, or give this one a source that has {_OLDEST} or newer",
+            ),
         )
     elif not process.run("dpkg", "--compare-versions", version, "ge", _OLDEST).ok:
         yield Finding(
             f"this machine has VictoriaMetrics {version}, which is older than {_OLDEST}: it takes"
             " passwords in command lines only, and shows no dashboards",
-            f"{_USE_DEBIAN}; {_OR_FILES}",
+            by_hand(Action.OTHER, f"{_USE_DEBIAN}; {_OR_FILES}"),
         )
 
 
@@ -86,7 +89,7 @@ def _programs() -> Iterator[Finding]:
     if not all(map(process.exists, _PACKAGES)):
         yield Finding(
             "VictoriaMetrics is installed from a Debian package, but this machine has no apt-get",
-            f"{_USE_DEBIAN}; {_OR_FILES}",
+            by_hand(Action.OTHER, f"{_USE_DEBIAN}; {_OR_FILES}"),
         )
 
 
@@ -95,8 +98,11 @@ def _owner(options: PlaceOptions) -> Iterator[Finding]:
     if options.owner and owner and owner != options.owner:
         yield Finding(
             "this machine has the monitor of another stack (or the state of this one was lost)",
-            "use another machine; to remove that monitor for good, run `etcd-monitor uninstall"
-            " --yes` here",
+            by_hand(
+                Action.OTHER,
+                "use another machine; to remove that monitor for good, run `etcd-monitor uninstall"
+                " --yes` here",
+            ),
         )
 
 
@@ -108,7 +114,7 @@ def _address(options: PlaceOptions) -> Iterator[Finding]:
     others = " ".join(address for address in own if not address.startswith("fe80"))
     yield Finding(
         f"the listen address {address} is not on this machine (it has: {others})",
-        Text("correct listen in {etcd_monitor}"),
+        Remedy("correct listen in {monitor}", monitor=Edit("etcd_monitor", Change.SET)),
     )
 
 
@@ -119,7 +125,9 @@ def _port(port: int, unit: str, *, ours: bool) -> Iterator[Finding]:
     whose = holder or f"the unit {unit}, which does not belong to this stack"
     yield Finding(
         f"port {port} is in use by {whose}",
-        "stop it, or use another machine: an existing monitor is not taken over",
+        by_hand(
+            Action.DECIDE, "stop it, or use another machine: an existing monitor is not taken over"
+        ),
     )
 
 
@@ -128,12 +136,17 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     if last and ours and last != options.data:
         yield Finding(
             f"the monitor has its data in {last} and cannot be moved to {options.data}",
-            Text(
-                "restore data; or delete {etcd_monitor}, run `pulumi up`, move the directory, and"
-                " add {etcd_monitor} again"
+            by_hand(
+                Action.UNDO_EDIT,
+                Text(
+                    "restore data; or delete {etcd_monitor}, run `pulumi up`, move the directory,"
+                    " and add {etcd_monitor} again"
+                ),
             ),
         )
-    choose = Text("set data in {etcd_monitor} to another directory")
+    choose = Remedy(
+        "set data in {monitor} to another directory", monitor=Edit("etcd_monitor", Change.SET)
+    )
     if unusable := data_directory.system_directory(Path(options.data), real, choose):
         yield unusable
     for cluster in () if ours else clusters():
@@ -145,7 +158,10 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     elif real.is_dir() and not _may_hold(real):
         yield Finding(
             f"{real} is not empty and was not created by etcd-monitor",
-            Text("inspect it, then move its contents away, or {choose}", choose=choose),
+            by_hand(
+                Action.DECIDE,
+                Text("inspect it, then move its contents away, or {choose}", choose=choose),
+            ),
         )
 
 

@@ -6,7 +6,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import required_disks
 from etcd_component.agent.system import host, mounts
@@ -44,7 +44,9 @@ def room(subject: Subject) -> Iterator[Finding | Remark]:
     except OSError:
         yield Finding(
             f"{directory} is not writable",
-            Text("mount it read-write, or set {etcd_data} to another directory"),
+            by_hand(
+                Action.OTHER, Text("mount it read-write, or set {etcd_data} to another directory")
+            ),
         )
         return
     if milliseconds > _SLOW_MS:
@@ -77,7 +79,13 @@ def kind(subject: Subject) -> Iterator[Finding | Remark]:
     if subject.has_joined:
         yield Remark(f"{problem}; the member is lost then")
     else:
-        yield Finding(problem, Text("set {etcd_data} to a directory on a disk"))
+        yield Finding(
+            problem,
+            Remedy(
+                "set {data} to a directory on a disk",
+                data=Edit("etcd_data", Change.SET, subject.options.name),
+            ),
+        )
 
 
 def mounted(subject: Subject) -> Iterator[Finding | Remark]:
@@ -124,7 +132,10 @@ def quota(subject: Subject) -> Iterator[Finding | Remark]:
         else:
             yield Finding(
                 problem,
-                Text("lower {etcd_quota}, or set {etcd_data} to a directory on a larger disk"),
+                Remedy(
+                    "lower {quota}, or set {etcd_data} to a directory on a larger disk",
+                    quota=Edit("etcd_quota", Change.SET),
+                ),
             )
     elif mib > free and not subject.has_joined:
         yield Remark(

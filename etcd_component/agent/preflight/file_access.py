@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
@@ -34,9 +34,10 @@ def hidden(subject: Subject) -> Iterator[Finding]:
     if problem := _hidden_step(subject.data):
         yield Finding(
             problem,
-            Text(
-                "set {etcd_data} to a directory outside {hidden}; no symbolic link may"
-                " lead there either",
+            Remedy(
+                "set {data} to a directory outside {hidden}; no symbolic link may lead there"
+                " either",
+                data=Edit("etcd_data", Change.SET, subject.options.name),
                 hidden=", ".join(_HIDDEN),
             ),
         )
@@ -46,10 +47,17 @@ def hidden_program(subject: Subject) -> Iterator[Finding | Remark]:
     """Nor does it hide a preinstalled etcd, which may be a link into a home directory."""
     etcd = software.system_program("etcd") if subject.options.method == "preinstalled" else ""
     if etcd and (problem := _hidden_step(Path(etcd))):
-        fix = f"replace the link by a copy: `rm {etcd} && install {os.path.realpath(etcd)} {etcd}`"
+        fix = Remedy(
+            "replace the link by a copy: {copy}",
+            copy=Command(
+                f"rm {etcd} && install {os.path.realpath(etcd)} {etcd}", subject.options.name
+            ),
+        )
         if not Path(etcd).is_symlink():
-            fix = f"make {Path(etcd).parent} a real directory, with a copy of etcd"
-        yield Remark(f"{problem}; {fix}") if subject.has_joined else Finding(problem, fix)
+            fix = by_hand(
+                Action.OTHER, f"make {Path(etcd).parent} a real directory, with a copy of etcd"
+            )
+        yield Remark(problem + "; " + fix) if subject.has_joined else Finding(problem, fix)
 
 
 def _hidden_step(target: Path) -> str:
@@ -138,16 +146,20 @@ def system(subject: Subject) -> Iterator[Finding]:
         there = host.existing_parent(path)
         below = there / path.relative_to(there).parts[0] if path != there else there
         if os.path.lexists(below) and not below.is_dir():
-            yield Finding(f"{below} is not a directory, but {what} there", "move it away")
+            yield Finding(
+                f"{below} is not a directory, but {what} there",
+                by_hand(Action.OTHER, "move it away"),
+            )
         elif not os.access(there, os.W_OK):
             unwritable.setdefault(there, what)
     for path, what in unwritable.items():
         mount = host.mount_of(Path(os.path.realpath(path)))
         how = f": {mount.point} is mounted read-only" if mount and "ro" in mount.options else ""
-        fix = (
+        fix = by_hand(
+            Action.DECIDE,
             "mount it read-write, unless `dmesg` shows errors of that disk: then repair it first"
             if how
-            else f"if `lsattr -d {path}` shows `i`, run `chattr -i {path}`; else check its mount"
+            else f"if `lsattr -d {path}` shows `i`, run `chattr -i {path}`; else check its mount",
         )
         yield Finding(f"{path} is not writable, but {what} there{how}", fix)
 

@@ -8,6 +8,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.agent.member import boot, pin, relay, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
@@ -47,7 +48,9 @@ def user(_subject: Subject) -> Iterator[Finding]:
             editor = "vipw" if what == "user" else "vigr"
             yield Finding(
                 f"the {what} {SERVICE_USER} has the ID 0, so etcd would run with root's privileges",
-                f"remove or rename that {what} with `{editor}` and `{editor} -s`",
+                by_hand(
+                    Action.OTHER, f"remove or rename that {what} with `{editor}` and `{editor} -s`"
+                ),
             )
 
 
@@ -63,7 +66,7 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
         if decisive and not subject.has_joined:
             yield Finding(
                 f"{path} would change how {unit} starts ({', '.join(decisive)})",
-                _without(path, unit),
+                _without(path, unit, subject.options.name),
             )
         elif decisive or (keys and not is_general):
             yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
@@ -85,14 +88,20 @@ def is_system_default(drop_in: str) -> bool:
     return is_general and not any(map(_DECISIVE.fullmatch, settings(files.read_text(path))))
 
 
-def _without(drop_in: Path, unit: str) -> str:
+def _without(drop_in: Path, unit: str, instance: str) -> Remedy:
     """How to take a drop-in from one unit. Other units or a package may need the file."""
     if drop_in.parent.name == f"{unit}.d" and drop_in.parts[1] not in {"usr", "lib"}:
-        return f"remove it (`rm {drop_in}; systemctl daemon-reload`)"
+        return Remedy(
+            "remove it ({remove})",
+            remove=Command(f"rm {drop_in}; systemctl daemon-reload", instance),
+        )
     own = f"/etc/systemd/system/{unit}.d"
-    return (
-        f"switch it off for this unit alone (`mkdir -p {own}; ln -s /dev/null {own}/{drop_in.name};"
-        " systemctl daemon-reload`)"
+    return Remedy(
+        "switch it off for this unit alone ({mask})",
+        mask=Command(
+            f"mkdir -p {own}; ln -s /dev/null {own}/{drop_in.name}; systemctl daemon-reload",
+            instance,
+        ),
     )
 
 

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, packages, process
@@ -28,12 +29,18 @@ _EARLY, _A_LITTLE_EARLY = 900, 120
 def system() -> Iterator[Finding]:
     """The machine has systemd and the required programs."""
     if not _SYSTEMD.is_dir():
-        yield Finding("systemd is not the init system", "use a machine that runs systemd")
+        yield Finding(
+            "systemd is not the init system",
+            by_hand(Action.OTHER, "use a machine that runs systemd"),
+        )
     missing = [name for name in _NEEDED if not process.exists(name)]
     if missing:
         yield Finding(
             f"these programs are missing: {' '.join(missing)}",
-            "install the packages that contain them (systemd, passwd or shadow-utils)",
+            by_hand(
+                Action.OTHER,
+                "install the packages that contain them (systemd, passwd or shadow-utils)",
+            ),
         )
 
 
@@ -43,7 +50,7 @@ def programs(subject: Subject) -> Iterator[Finding]:
     if host.architecture() not in {"amd64", "arm64"}:
         yield Finding(
             f"etcd has no release for the architecture {host.architecture()}",
-            "use an x86_64 or aarch64 machine",
+            by_hand(Action.OTHER, "use an x86_64 or aarch64 machine"),
         )
     if subject.options.method == "preinstalled":
         for name in ("etcd", "etcdctl"):
@@ -53,7 +60,10 @@ def programs(subject: Subject) -> Iterator[Finding]:
                         "{etcd_install} is preinstalled, but `{name}` is not on root's PATH",
                         name=name,
                     ),
-                    Text("install it in /usr/local/bin, or choose another {etcd_install}"),
+                    by_hand(
+                        Action.OTHER,
+                        Text("install it in /usr/local/bin, or choose another {etcd_install}"),
+                    ),
                 )
 
 
@@ -66,7 +76,7 @@ def age(subject: Subject) -> Iterator[Finding | Remark]:
     if is_available is None:
         yield Remark(
             f"{problem}, and the package repositories cannot be read now. If they lack it, the"
-            f" update fails; {packages.WAYS_TO_AGE}"
+            " update fails; " + packages.WAYS_TO_AGE
         )
     elif not is_available:
         yield Finding(f"{problem} and not in any configured repository", packages.WAYS_TO_AGE)
@@ -81,7 +91,7 @@ def upload(subject: Subject) -> Iterator[Finding]:
         fix = "give the login its own home" if is_shared else f"run `chmod o-w {here}`"
         yield Finding(
             f"every user can write to {here}, where archives are uploaded",
-            f"{fix}, or use another login",
+            by_hand(Action.OTHER, f"{fix}, or use another login"),
         )
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.etcd.own_address import WILDCARDS
 from etcd_component.agent.system import host, systemd
@@ -39,7 +40,7 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
     if not resolved:
         yield Finding(
             f"the name {desired} cannot be resolved here",
-            "add it to the DNS, or to /etc/hosts on every node",
+            by_hand(Action.OTHER, "add it to the DNS, or to /etc/hosts on every node"),
         )
     elif loopback:
         yield Finding(
@@ -51,7 +52,7 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
         yield from _on_this_machine(subject, resolved)
 
 
-def _without_loopback(name: str, loopback: str) -> str:
+def _without_loopback(name: str, loopback: str) -> Remedy:
     """The fix for a name that resolves to a loopback address, by where that answer comes from."""
     text = files.read_text(HOSTS)
     fix = f"add a line with the machine's own address and {name} to {HOSTS}"
@@ -62,7 +63,7 @@ def _without_loopback(name: str, loopback: str) -> str:
         )
     if "manage_etc_hosts" in text:
         fix += "; do the same in /etc/cloud/templates, from which each boot rewrites that file"
-    return fix
+    return by_hand(Action.OTHER, fix)
 
 
 def listen_address(subject: Subject) -> Iterator[Finding]:
@@ -74,7 +75,10 @@ def listen_address(subject: Subject) -> Iterator[Finding]:
     if not (address.is_unspecified or address.is_loopback):
         yield Finding(
             f"the listen address {desired} is not on this machine",
-            Text('correct {etcd_listen_address}; "0.0.0.0" covers addresses that come and go'),
+            Remedy(
+                'correct {listen_address}; "0.0.0.0" covers addresses that come and go',
+                listen_address=Edit("etcd_listen_address", Change.SET, subject.options.name),
+            ),
         )
 
 
@@ -116,7 +120,12 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding 
         )
     yield Finding(
         problem,
-        Text('{fix}. Behind NAT or a load balancer, set {etcd_listen_address:"0.0.0.0"}', fix=fix),
+        by_hand(
+            Action.DECIDE,
+            Text(
+                '{fix}. Behind NAT or a load balancer, set {etcd_listen_address:"0.0.0.0"}', fix=fix
+            ),
+        ),
     )
 
 
@@ -154,7 +163,11 @@ def source_address(subject: Subject) -> Iterator[Finding | Remark]:
         f"connections to the members come from {listed}, not from {options.address}, and etcd"
         " rejects a peer whose certificate lacks that address"
     )
-    fix = Text("add {listed} to {etcd_cert_names} of this {host}", listed=listed)
+    fix = Remedy(
+        "add {listed} to {cert_names} of this {host}",
+        cert_names=Edit("etcd_cert_names", Change.SET, subject.options.name),
+        listed=listed,
+    )
     if not subject.has_joined or subject.moves_from:
         yield Finding(problem, fix)
     elif options.peers:
@@ -217,7 +230,7 @@ def ports(subject: Subject) -> Iterator[Finding]:
         is_known = subject.is_ours or subject.is_corrected or subject.is_occupied
         if holder is None or (holder == "" and is_known):
             continue
-        fix = Text("stop it, or choose another port in the {inventory}")
+        fix = by_hand(Action.OTHER, Text("stop it, or choose another port in the {inventory}"))
         if not holder:
             holder = f"the unit {subject.paths.unit}, which does not belong to this instance"
             fix += Text(", and another name for the cluster ({etcd_cluster})")

@@ -4,10 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Action, Change, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
+from etcd_component.agent.decide.claiming import (
+    Use,
+    another_directory,
+    data_conflicts,
+    foreign_data,
+    port_conflicts,
+)
 from etcd_component.agent.member import data_directory, data_owner, unit_names
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.node_state import holds_member
@@ -55,7 +61,7 @@ def holder(subject: Subject) -> Iterator[Finding]:
         yield Finding(
             f"{subject.data} resolves to {subject.real} now, but {name} has its data in"
             f" {claimed.real_data}",
-            "restore the link or the mount",
+            by_hand(Action.OTHER, "restore the link or the mount"),
         )
 
 
@@ -70,9 +76,12 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
         yield Finding(
             f"{options.name} was a member on {options.moved_from}, and its data is not in"
             f" {subject.data} here",
-            Text(
-                "check the address, and mount its data disk. Another machine needs a new"
-                " {etcd_seq}; one that was wiped after the move needs a higher {etcd_rejoin}"
+            by_hand(
+                Action.LOOK,
+                Text(
+                    "check the address, and mount its data disk. Another machine needs a new"
+                    " {etcd_seq}; one that was wiped after the move needs a higher {etcd_rejoin}"
+                ),
             ),
         )
 
@@ -115,7 +124,7 @@ def _shared_by_another_name(subject: Subject) -> Iterator[Finding]:
         if directory and host.overlap(subject.real, directory):
             yield Finding(
                 f"{subject.data} overlaps with {directory}, which holds {use}",
-                Text("set {etcd_data} to another directory"),
+                another_directory(subject.options.name),
             )
 
 
@@ -125,7 +134,7 @@ def data(subject: Subject) -> Iterator[Finding]:
     if wrong := data_directory.system_directory(subject.data, real):
         yield wrong
     elif real.exists() and not real.is_dir():
-        yield Finding(f"{real} is not a directory", Text("set {etcd_data} to another directory"))
+        yield Finding(f"{real} is not a directory", another_directory(subject.options.name))
     elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(real):
         yield from _data_of_another(subject)
 
@@ -173,11 +182,12 @@ def running_etcd(subject: Subject) -> list[Finding]:
     return [
         Finding(
             f"etcd already runs here ({found.container or found.unit or f'process {found.pid}'})",
-            Text(
-                "leave it running, and run `etcd-cluster inspect HOST...` with all its machines."
-                " That prints the {inventory} to use: with {etcd_adopt} if its cluster can be"
-                " adopted, else of a new cluster beside it (docs/move-patroni.md). The fixes below"
-                " are only for an etcd that no program uses"
+            Remedy(
+                "leave it running, and run {inspect} with all its machines. That prints the"
+                " {inventory} to use: with {etcd_adopt} if its cluster can be adopted, else of a"
+                " new cluster beside it (docs/move-patroni.md). The fixes below are only for an"
+                " etcd that no program uses",
+                inspect=Manual(Action.LOOK, "`etcd-cluster inspect HOST...`"),
             ),
         )
         for found in discover.configured()

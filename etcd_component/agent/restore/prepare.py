@@ -151,8 +151,7 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
     except database_file.Damaged as error:
         raise _unusable(snapshot, str(error)) from None
     if excess := over_quota(snapshot.name, database.size, quota):
-        problem, fix = excess
-        refuse(Text("{problem}. No changes were made; {fix}", problem=problem, fix=fix))
+        refuse(excess.problem + ". No changes were made; " + excess.fix)
     # A file of a data directory has no checksum at its end.
     return replace(snapshot, options=() if database.has_checksum else ("--skip-hash-check=true",))
 

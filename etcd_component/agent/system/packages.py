@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.agent.system import process
 from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io.output import doing, refuse
@@ -17,10 +18,11 @@ if TYPE_CHECKING:
 
 LOCK_SECONDS = 240
 """How long a call waits for another installation, as on a machine that has just booted."""
-WAYS_TO_AGE = (
+WAYS_TO_AGE = by_hand(
+    Action.OTHER,
     "enable a repository that has the package age (EPEL on RHEL and its relatives, Package Hub on"
     " SUSE, universe on Ubuntu). Or, as on Amazon Linux, unpack one of"
-    " https://github.com/FiloSottile/age/releases and run `install age/age /usr/local/bin/age`"
+    " https://github.com/FiloSottile/age/releases and run `install age/age /usr/local/bin/age`",
 )
 _PAUSE = 2
 _QUERY_SECONDS = 40

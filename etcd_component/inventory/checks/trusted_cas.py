@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.inventory.reading.groups import Vars
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -12,8 +13,11 @@ from etcd_component.model.errors import Diagnostics
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
 """The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
 
-REPLACE_EXPIRED = Text(
-    "set {etcd_ca_cert} and {etcd_ca_key} to its renewal or to another CA, and run `pulumi up`"
+REPLACE_EXPIRED = Remedy(
+    "set {ca_cert} and {ca_key} to its renewal or to another CA, and run {up}",
+    ca_cert=Edit("etcd_ca_cert", Change.SET),
+    ca_key=Edit("etcd_ca_key", Change.SET),
+    up=UP,
 )
 
 

@@ -10,7 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Action, Edit, Manual, Remedy
+from etcd_component.advice.remedy import Action, Change, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.members import NOSPACE
@@ -77,7 +77,11 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | Finding:
     names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
     return Finding(
         f"none of the etcds on this machine ({names}) has the peer port {port}",
-        Text("correct {etcd_adopt} and {etcd_peer_port}; `etcd-cluster inspect` prints both"),
+        Remedy(
+            "correct {adopt} and {peer_port}; `etcd-cluster inspect` prints both",
+            adopt=Edit("etcd_adopt", Change.SET),
+            peer_port=Edit("etcd_peer_port", Change.SET),
+        ),
     )
 
 
@@ -88,8 +92,11 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
         return None
     return Finding(
         f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
-        either(
-            "give this cluster another name with etcd_cluster", "give the resource another name"
+        by_hand(
+            Action.OTHER,
+            either(
+                "give this cluster another name with etcd_cluster", "give the resource another name"
+            ),
         ),
     )
 
@@ -248,9 +255,12 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
         return []
     if found.cluster_id != wanted.cluster_id:
         problem = f"{found.name} is a member of cluster {found.cluster_hex}"
-        fix = Text(
-            'correct the address, or set {etcd_adopt:"{cluster_hex}"}',
-            cluster_hex=found.cluster_hex,
+        fix = by_hand(
+            Action.DECIDE,
+            Text(
+                'correct the address, or set {etcd_adopt:"{cluster_hex}"}',
+                cluster_hex=found.cluster_hex,
+            ),
         )
         return [Finding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
     return [
@@ -288,8 +298,9 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.version not in {None, "", found.version} and not is_upgraded:
         yield Finding(
             f"it runs etcd {found.version}, not {wanted.version}",
-            Text(
+            Remedy(
                 'set {etcd_version:"{version}"}, and change it after the adoption',
+                edit=Edit("etcd_version", found.version),
                 version=found.version,
             ),
         )
@@ -305,13 +316,16 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if ours and wanted.name not in {None, ours.name}:
         yield Finding(
             f"it is installed as {ours.name}",
-            Text(
-                "{rename} {etcd_seq:{seq}} on its {host}",
-                rename=either(
-                    f"set etcd_cluster: {ours.cluster}, and",
-                    f'name the resource "{ours.cluster}", and set',
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "{rename} {etcd_seq:{seq}} on its {host}",
+                    rename=either(
+                        f"set etcd_cluster: {ours.cluster}, and",
+                        f'name the resource "{ours.cluster}", and set',
+                    ),
+                    seq=ours.name.rpartition("-")[2],
                 ),
-                seq=ours.name.rpartition("-")[2],
             ),
         )
 
@@ -332,11 +346,14 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
 def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
     if own != wanted.peer_url:
-        fix: str = Text(
-            "use {address} as the {key}, with {etcd_peer_port:{peer_port}}",
-            key=either("host's key", "node's address"),
-            address=address,
-            peer_port=peer_port,
+        fix = by_hand(
+            Action.OTHER,
+            Text(
+                "use {address} as the {key}, with {etcd_peer_port:{peer_port}}",
+                key=either("host's key", "node's address"),
+                address=address,
+                peer_port=peer_port,
+            ),
         )
         if (address, peer_port) == endpoint(wanted.peer_url):
             fix = adoption_ways.respell_peer_url(found.member_id, url=wanted.peer_url)
@@ -364,7 +381,10 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
                     label=member.label,
                     peer_url=member.peer_url,
                 ),
-                Text("add its {host}; {remove}", remove=adoption_ways.remove_member(member.id)),
+                by_hand(
+                    Action.OTHER,
+                    Text("add its {host}; {remove}", remove=adoption_ways.remove_member(member.id)),
+                ),
             )
 
 
@@ -377,15 +397,19 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if closing := closed(urls, wanted.listens):
         yield Finding(
             f"it listens on {', '.join(closing)}, which would be closed",
-            Text('set {etcd_listen_address:"0.0.0.0"}'),
+            Remedy(
+                'set {etcd_listen_address:"0.0.0.0"}',
+                edit=Edit("etcd_listen_address", "0.0.0.0"),  # noqa: S104
+            ),
         )
     metrics = found.settings.get("listen-metrics-urls", "")
     if metrics and closed(metrics.split(","), wanted.listens):
         yield Finding(
             f"it serves metrics on {metrics}, which would be closed",
-            Text(
-                "add listen-metrics-urls to {etcd_options}, with the address 0.0.0.0 if it differs"
-                " between {hosts}"
+            Remedy(
+                "add listen-metrics-urls to {options}, with the address 0.0.0.0 if it differs"
+                " between {hosts}",
+                options=Edit("etcd_options", Change.SET),
             ),
         )
 
@@ -402,38 +426,49 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.names is not None and (names := _missing(client.names, wanted.names)):
         yield Finding(
             f"clients may use names that only its present certificate has ({', '.join(names)})",
-            Text("add {names} to {etcd_cert_names}", names=_quoted(names)),
+            Remedy(
+                "add {names} to {cert_names}",
+                cert_names=Edit("etcd_cert_names", Change.SET),
+                names=_quoted(names),
+            ),
         )
     trusted = certificates_in(wanted.ca_pem or "")
     if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
         yield Finding(
             Text("it trusts a CA that the {inventory} does not ({ca})", ca=client.ca),
-            Text(
-                "set {etcd_ca_cert} to the whole text of that file, and keep `external` in"
-                " {etcd_ca_trusted} if that is set"
+            Remedy(
+                "set {ca_cert} to the whole text of that file, and keep `external` in"
+                " {etcd_ca_trusted} if that is set",
+                ca_cert=Edit("etcd_ca_cert", Change.SET),
             ),
         )
     elif wanted.signer_pem not in (None, *(client.issuers or certificates_in(client.ca_pem))):
         yield Finding(
             f"another CA than that of {client.cert} would sign, which clients may not trust",
-            Text(
-                "let that CA sign ({etcd_ca_signing:external}, with its {etcd_ca_key} or without a"
-                " key), and rotate the CA after the adoption"
+            Remedy(
+                "let that CA sign ({ca_signing}, with its {etcd_ca_key} or without a key), and"
+                " rotate the CA after the adoption",
+                ca_signing=Edit("etcd_ca_signing", "external"),
             ),
         )
     revoked = client.revoked + found.peer.revoked
     if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
         yield Finding(
             "certificates that it has revoked would be accepted again",
-            Text("add {serials} to {etcd_revoked}", serials=_quoted(serials)),
+            Remedy(
+                "add {serials} to {revoked}",
+                revoked=Edit("etcd_revoked", Change.SET),
+                serials=_quoted(serials),
+            ),
         )
     address = endpoint(wanted.peer_url)[0]
     has_address = {address, f"*.{address.partition('.')[2]}"} & {*client.names}
     if wanted.keeps_certificate and not (client.is_for_clients and has_address):
         yield Finding(
             f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
-            Text(
-                "set {etcd_ca_key}, so that it gets a new one; without that key, {move}",
+            Remedy(
+                "set {ca_key}, so that it gets a new one; without that key, {move}",
+                ca_key=Edit("etcd_ca_key", Change.SET),
                 move=aside(MOVE),
             ),
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED
@@ -24,8 +24,11 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.removes_unmanaged:
         yield Finding(
             Text("{etcd_unmanaged_access:remove} would delete users and roles that clients use"),
-            either("delete that line", "omit it")
-            + " until the cluster is adopted and all of them are declared",
+            by_hand(
+                Action.OTHER,
+                either("delete that line", "omit it")
+                + " until the cluster is adopted and all of them are declared",
+            ),
         )
     if found.has_cert_logins and wanted.cert_logins is False:
         yield Finding(
@@ -51,7 +54,10 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
 def _root(found: Found) -> Iterator[Finding]:
     access, fix = (
         found.access,
-        Text("set {etcd_root_password} to root's present password, as a secret"),
+        Remedy(
+            "set {root_password} to root's present password, as a secret",
+            root_password=Edit("etcd_root_password", Change.SET),
+        ),
     )
     if access.login == REFUSED:
         source = f"the password in {access.password_file}" if access.password_file else "the given"
@@ -66,14 +72,18 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
     access = found.access
     recorded = found.installed.users if found.installed else ()
     for name in sorted(is_given.keys() & (access.users if access.is_listed else recorded)):
-        fix = Text("set its present password as a secret, {leave}", leave=_LEAVE)
+        fix = by_hand(
+            Action.OTHER, Text("set its present password as a secret, {leave}", leave=_LEAVE)
+        )
         if not is_given[name]:
             yield Finding(f"the user {name} exists, and would get a generated password", fix)
         elif name in access.wrong_passwords:
             yield Finding(f"the user {name} has another password than the declared one", fix)
     for name in sorted(is_given):
         if name + CERT_SUFFIX in (*access.users, *recorded):
-            fix = Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
+            fix = by_hand(
+                Action.OTHER, Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
+            )
             yield Finding(f"the client {name} logs in by certificate, and would lose that", fix)
 
 
@@ -81,12 +91,17 @@ def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:
     for name, roles in sorted(wanted.user_roles.items()):
         if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
             problem = f"the user {name} would lose the role {', '.join(lost)}"
-            yield Finding(problem, Text("add that to its roles, {leave}", leave=_LEAVE))
+            yield Finding(
+                problem, by_hand(Action.OTHER, Text("add that to its roles, {leave}", leave=_LEAVE))
+            )
     for name, declared in sorted(wanted.roles.items()):
         for permission in found.access.roles.get(name, ()):
             if not _is_granted(permission, declared):
                 problem = f"the role {name} would lose the permission {permission}"
-                yield Finding(problem, Text("add that to the role, {leave}", leave=_LEAVE))
+                yield Finding(
+                    problem,
+                    by_hand(Action.OTHER, Text("add that to the role, {leave}", leave=_LEAVE)),
+                )
 
 
 def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Edit, Remedy
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import Finding
 
@@ -35,7 +35,11 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if installed.defrag and not services.defragments:
         yield Finding(
             Text("it is defragmented by rule, and the {inventory} has none"),
-            Text("set {etcd_defrag} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
+            Remedy(
+                "set {defrag} as `etcd-cluster inspect` prints it; {later}",
+                defrag=Edit("etcd_defrag", Change.SET),
+                later=_LATER,
+            ),
         )
     if installed.backup:
         yield from _backups(installed.backup, services)
@@ -46,24 +50,38 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
     if not wanted.targets:
         yield Finding(
             Text("it takes backups, and the {inventory} has none"),
-            Text("set {etcd_backup} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
+            Remedy(
+                "set {backup} as `etcd-cluster inspect` prints it; {later}",
+                backup=Edit("etcd_backup", Change.SET),
+                later=_LATER,
+            ),
         )
         return
     if missing := sorted(present["targets"].keys() - {*wanted.targets}):
         yield Finding(
             f"its backups would no longer go to {', '.join(missing)}",
-            Text("add that to the targets of {etcd_backup}; {later}", later=_LATER),
+            Remedy(
+                "add that to the targets of {backup}; {later}",
+                backup=Edit("etcd_backup", Change.SET),
+                later=_LATER,
+            ),
         )
     if present["recipients"] and not wanted.encrypts:
         yield Finding(
             "its backups would no longer be encrypted",
-            Text("set passphrase or recipients in {etcd_backup}"),
+            Remedy(
+                "set passphrase or recipients in {backup}", backup=Edit("etcd_backup", Change.SET)
+            ),
         )
     for name, target in sorted(present["targets"].items()):
         if not target.get("prune", True) and name in {*wanted.targets} - {*wanted.unpruned}:
             yield Finding(
                 f"its backups in {name} would be pruned",
-                Text("set prune: false on that target of {etcd_backup}; {later}", later=_LATER),
+                Remedy(
+                    "set prune: false on that target of {backup}; {later}",
+                    backup=Edit("etcd_backup", Change.SET),
+                    later=_LATER,
+                ),
             )
     fewer = [
         f"keep_{key}: {count}" for key, count in present["keep"].items() if wanted.keep[key] < count
@@ -71,5 +89,10 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
     if fewer:
         yield Finding(
             "backups that it keeps would be pruned",
-            Text("set {fewer} in {etcd_backup}; {later}", fewer=", ".join(fewer), later=_LATER),
+            Remedy(
+                "set {fewer} in {backup}; {later}",
+                backup=Edit("etcd_backup", Change.SET),
+                fewer=", ".join(fewer),
+                later=_LATER,
+            ),
         )

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from etcd_component.advice.clients import BEFORE_UPGRADE
-from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand, steps
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import aside
 
 MOVE = by_hand(
@@ -16,9 +16,9 @@ MOVE = by_hand(
 )
 
 
-def is_move(fix: str) -> bool:
+def is_move(fix: Remedy) -> bool:
     """Whether a fix is the move itself. Others only name it as their alternative."""
-    return steps(fix) == MOVE.steps
+    return fix.steps == MOVE.steps
 
 
 def _step(words: str) -> Manual:

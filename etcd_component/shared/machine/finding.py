@@ -10,6 +10,8 @@ from etcd_component.advice.text import Text, capitalised, join
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.advice.remedy import Remedy
+
 HEADING = "no changes were made:"
 """Precedes the findings of a refusal; `etcd-cluster preflight` shows what follows."""
 
@@ -19,7 +21,7 @@ class Finding:
     """A problem and its fix, both without a full stop."""
 
     problem: str
-    fix: str
+    fix: Remedy
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import forgets_learner_in_update
@@ -50,11 +51,14 @@ def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
     return Finding(
         f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
         " from then on, although it does not vote",
-        Text(
-            "undo this edit, and first upgrade to {fixed} or later, or promote the learner by"
-            " deleting {etcd_learner}. If its former address is gone, set {etcd_lost:true} on its"
-            " {host}, and add the machine with a new {etcd_seq} in a later update",
-            fixed=" or ".join(fixed),
+        by_hand(
+            Action.UNDO_EDIT,
+            Text(
+                "undo this edit, and first upgrade to {fixed} or later, or promote the learner by"
+                " deleting {etcd_learner}. If its former address is gone, set {etcd_lost:true} on"
+                " its {host}, and add the machine with a new {etcd_seq} in a later update",
+                fixed=" or ".join(fixed),
+            ),
         ),
     )
 

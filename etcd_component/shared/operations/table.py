@@ -7,7 +7,7 @@ names only remedies that the table admits in the same situation, so advice canno
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from etcd_component.advice import remedy, text
 from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy
@@ -49,6 +49,8 @@ _COMMANDS = {
 }
 _NOT_BY_UPDATES = (Operation.DEFRAG, Operation.DESTROY, Operation.HAND_BACK)
 
+_Message = TypeVar("_Message", Remedy, str)
+
 
 @dataclass(frozen=True)
 class Ruling:
@@ -74,9 +76,9 @@ class Ruling:
         """Whether the operation must not begin."""
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
-    def named(self, message: str) -> str:
+    def named(self, message: _Message) -> _Message:
         """A refusal, or its last part, with the name of its rule."""
-        return text.Text("{message} [rule: {rule}]", message=message, rule=self.rule)
+        return message + text.Text(" [rule: {rule}]", rule=self.rule)
 
     def finding(self, denial: str) -> Finding:
         """The refusal and its fix. `denial` begins the sentence, like "etcd-5 cannot join"."""

@@ -48,6 +48,12 @@ def test_the_kind_of_a_finding_follows_from_its_remedy(remedy, kind):
     assert Finding("key", "problem", remedy).kind == kind
 
 
+def test_a_remedy_with_more_words_is_a_remedy():
+    longer = REPAIR.as_partial() + " in /srv/{a}"
+    assert longer == f"{REPAIR} in /srv/{{a}}"
+    assert (longer.steps, longer.is_partial) == (REPAIR.steps, True)
+
+
 def other_forms(tree):
     """Steps outside a remedy, and remedies that are only prose."""
     for node in ast.walk(tree):

@@ -23,7 +23,7 @@ WAYS = [
 ]
 _FOLLOWED = re.compile(r"MOVE$|adoption_ways\.\w+\(|ruling\.named\(|dependent\.fix$")
 """`tests/node/test_dependents.py` follows the fix of a dependent unit."""
-_EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|\{edit\}|\{add\}|^either\(")
+_EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|\bEdit\(|\{add\}|\beither\(")
 """An edit of the inventory changes nothing on a node, so `test_adoption_rules` follows it."""
 
 

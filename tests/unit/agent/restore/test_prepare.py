@@ -70,7 +70,7 @@ def test_the_highest_counter_is_that_of_any_member_or_kept_copy(instance):
 
 def test_a_database_must_leave_room_below_the_quota():
     assert over_quota("it", 15 * MIB, 16 * MIB) is None
-    assert "set etcd_quota: 20MiB" in over_quota("it", 15 * MIB + 1, 16 * MIB)[1]
+    assert "set etcd_quota: 20MiB" in over_quota("it", 15 * MIB + 1, 16 * MIB).fix
 
 
 @pytest.mark.parametrize(
