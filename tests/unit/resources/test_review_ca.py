@@ -128,10 +128,10 @@ def inventory(settings):
 
 
 def test_expired_ca_is_a_warning_only_if_it_is_in_use_or_not_needed(read, errors, context):
-    for change in ({"previous": after(**EXPIRED)}, {"needs_ca": False}):
+    for change in ({"previous": stack_of(after(**EXPIRED))}, {"needs_ca": False}):
         _, warnings = read(inventory(EXPIRED), context=replace(context, **change))
         assert any("expired on" in warning for warning in warnings)
-    for change in ({}, {"previous": after(**VALID)}):
+    for change in ({}, {"previous": stack_of(after(**VALID))}):
         (error,) = errors(inventory(EXPIRED), context=replace(context, **change))
         assert "expired on" in error.problem
 
