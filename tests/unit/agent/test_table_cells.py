@@ -19,13 +19,13 @@ from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.operations.row import Stage
 from tests.unit.agent.decide.test_claiming import HERE, OTHER
-from tests.unit.agent.decide.test_gate import with_voters_away
-from tests.unit.agent.decide.test_version import voter
 from tests.unit.agent.defrag.test_observations import OWN
 from tests.unit.agent.install.test_configuration import settings_with
 from tests.unit.agent.install.test_hand_back import HAND_BACK, adopted
 from tests.unit.agent.preflight.test_preflight_checks import subject
 from tests.unit.running import found
+from tests.unit.shared.members.test_gate import with_voters_away
+from tests.unit.shared.members.test_version import voter
 from tests.unit.table.cells import REFUSED, Scenes
 
 __all__ = ["adopted"]

@@ -8,8 +8,8 @@ from etcd_component.advice.remedy import UP, Action
 from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import ExitStatus
-from tests.unit.agent.decide.test_disk import GIB, MIB, disk
 from tests.unit.recording import cluster
+from tests.unit.shared.space.test_disk import GIB, MIB, disk
 from tests.unit.status.test_status import exported, healthy, with_facts, with_status
 
 LAST_WORDS = {"unit": "activating", "crash": "failed to save snapshot", "crash_kind": "data"}
