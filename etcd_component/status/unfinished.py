@@ -19,6 +19,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.results import Finding, Observation, RemedyKind, Row
 
@@ -135,7 +136,7 @@ def _update(
 
 def _way_back(operation: Operation, situation: Situation) -> Remedy:
     alone = replace(situation, under_way=frozenset({operation}))
-    if table.decide(alone, Operation.REVERT).outcome is not table.Outcome.TAKE_BACK:
+    if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
         return NO_REMEDY
     undo = _WAYS_BACK.get(operation, _UNDO)
     return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)

@@ -22,18 +22,6 @@ if TYPE_CHECKING:
     from etcd_component.advice.remedy import Step
     from etcd_component.shared.operations.operations import Trouble
 
-__all__ = [
-    "Outcome",
-    "Ruling",
-    "admits",
-    "asked_by",
-    "decide",
-    "during",
-    "in_one_update",
-    "in_trouble",
-    "on_one_member",
-]
-
 _EDITS = {
     "etcd_quota": Operation.RAISE_QUOTA,
     "etcd_lost": Operation.REMOVE_LOST,

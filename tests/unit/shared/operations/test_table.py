@@ -14,7 +14,7 @@ from etcd_component.shared.operations.operations import (
     Trouble,
     quorum_troubles,
 )
-from etcd_component.shared.operations.table import Outcome
+from etcd_component.shared.operations.row import Outcome
 
 AWAY = quorum_troubles(3, 1)
 NOSPACE = frozenset({Trouble.NOSPACE_HISTORY, Trouble.NOSPACE_LIVE})
