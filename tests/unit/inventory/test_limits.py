@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.inventory.building import monitor
+from etcd_component.inventory.building import monitor, promoted
 from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -125,8 +125,10 @@ def has_limit(declaration: Declaration) -> bool:
 
 def test_every_declared_limit_is_in_the_table() -> None:
     limited = {name for name, declaration in DECLARATIONS.items() if has_limit(declaration)}
+    # A promotion needs no new test: tests/docs tries both ends of each number's range.
+    limited -= {row.name for row in promoted.parameters()}
     # A setting of the stack that has the name of a parameter shares its row.
-    assert limited - LIMITS.keys() == set()
+    assert limited - LIMITS.keys() == set(), "add both sides of each limit to LIMITS"
 
 
 @pytest.mark.parametrize("name", LIMITS)
