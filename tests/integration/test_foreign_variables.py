@@ -5,13 +5,14 @@ import subprocess
 import sys
 
 import pytest
+import yaml
 
 from dev import released
 from dev.bench.inventories import FILE, write
 from etcd_component import inventory
 from etcd_component.inventory.schema.declarations import Level
-from etcd_component.inventory.schema.parameters import ADDED_LATER, ADDRESSES, PARAMETERS
-from etcd_component.model.errors import InvalidInventory
+from etcd_component.inventory.schema.parameters import ADDED_LATER, ADDRESSES, PARAMETERS, read
+from etcd_component.model.errors import InvalidInventory, InvalidValue
 from tests.unit.conftest import PRIVATE_KEY
 
 HOSTS = "etcd:\n  hosts:\n    10.0.0.2: {etcd_seq: 2}\n    10.0.0.1:\n      etcd_seq: 1\n"
@@ -23,12 +24,21 @@ TWO_CLUSTERS = HOSTS + (
 UNUSABLE = ("", "'{{ other }}'", "!vault abc", "{a: 1}", "[[1]]", "1.5", "'a b'")
 
 
+def unusable_for(parameter):
+    """The first three are so for all types, but a parameter may take any text, or any mapping."""
+    yield from UNUSABLE[:3]
+    for value in UNUSABLE[3:]:
+        try:
+            read(parameter, yaml.safe_load(value))
+        except InvalidValue:
+            yield value
+
+
 def ignored_by_0_3():
     """What the warning names, the files, and the inventory that they must amount to."""
     for name in sorted(ADDED_LATER):
         usable = f"{name}: {json.dumps(PARAMETERS[name].example)}"
-        # etcd has options that take any text, or any mapping.
-        for value in UNUSABLE[:3] if PARAMETERS[name].is_promoted else UNUSABLE:
+        for value in unusable_for(PARAMETERS[name]):
             yield name, {FILE: HOSTS, "group_vars/all.yml": f"{name}: {value}"}, HOSTS
         yield name, {FILE: HOSTS, "host_vars/10.0.0.1/a.yml": f"{name}: {{}}"}, HOSTS
         yield "not read", {FILE: HOSTS, "group_vars/etcd": f"{name}: [1"}, HOSTS
