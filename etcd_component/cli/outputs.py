@@ -7,9 +7,10 @@ from typing import Any
 from etcd_component.cli.project import say
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.monitoring import bundle, units
+from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render.client_files import ClientBundle
+from etcd_component.shared.machine.monitor_paths import HTTP_USER
 from etcd_component.state import backend
 from etcd_component.state.clusters import clusters, exports, monitor
 from etcd_component.state.decoding.stack import from_export
@@ -51,7 +52,7 @@ def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
         values |= {
             "monitor_url": found.url,
             "monitor_ca": found.ca,
-            "monitor_user": found.password and units.USER,
+            "monitor_user": found.password and HTTP_USER,
             "monitor_password": found.password and as_secret(found.password),
         }
     return values

@@ -10,9 +10,6 @@ DIRECTORY = str(CONFIGURATION)
 """Directory of the monitor's files on its machine."""
 
 
-USER = HTTP_USER
-"""The user name for HTTP, if the monitor requires a password."""
-
 _DELAY = "5s"
 """How far queries and rules look back, so that all samples have arrived.
 
@@ -25,7 +22,7 @@ _TLS_FLAGS = (
     f"-tlsCertFile={DIRECTORY}/tls/server.crt",
     f"-tlsKeyFile={DIRECTORY}/tls/server.key",
     "-tlsMinVersion=TLS12",
-    f"-httpAuth.username={USER}",
+    f"-httpAuth.username={HTTP_USER}",
     # A file, because all users can read command lines.
     f"-httpAuth.password=file://{DIRECTORY}/login/password",
 )
@@ -85,7 +82,7 @@ def _client_flags(monitor: Monitor) -> Iterator[str]:
         yield f"-{role}.url={monitor.own_url}"
         if not monitor.is_local:
             yield f"-{role}.tlsCAFile={DIRECTORY}/tls/ca.crt"
-            yield f"-{role}.basicAuth.username={USER}"
+            yield f"-{role}.basicAuth.username={HTTP_USER}"
             yield f"-{role}.basicAuth.passwordFile={DIRECTORY}/login/password"
 
 

@@ -11,8 +11,8 @@ import pulumi
 from pulumi.output import Unknown
 
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.inventory.arguments.loading import UNKNOWN
 from etcd_component.inventory.arguments.table import LOGIN
+from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.replacements import RefusedReplacement
 from etcd_component.resources import sdk

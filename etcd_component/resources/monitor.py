@@ -14,7 +14,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
-from etcd_component.monitoring import bundle, units
+from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
@@ -35,6 +35,7 @@ from etcd_component.resources.commands import Machine
 from etcd_component.resources.placeholders import leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.review import UpdateReview
 from etcd_component.resources.steering import Scripts
+from etcd_component.shared.machine.monitor_paths import HTTP_USER
 from etcd_component.shared.protocol.sections import join_sections
 from etcd_component.state import formats
 
@@ -157,7 +158,7 @@ class Monitor(pulumi.ComponentResource):
         if not self._model.is_local:
             stash = generated.stash(f"{name}-password", generated.password, child)
             ca, certificate, key = pki.listener(self._previous.monitor, name, self._model, self)
-            self._values = self._model.url, ca, units.USER, stash.output
+            self._values = self._model.url, ca, HTTP_USER, stash.output
             self._own_secrets = {
                 "tls/ca.crt": ca,
                 "tls/server.crt": certificate,

@@ -41,8 +41,6 @@ from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
 from etcd_component.state.records.stack import StackRecord
 
-__all__ = ["UNKNOWN", "load_arguments", "load_monitor"]
-
 _BOOT_SECONDS: Final = 300
 _GROUP: Final = "nodes"
 _MONITOR: Final = "monitor"

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
-from etcd_component.inventory.reading.groups import Vars
+from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema.backup_fields import (
     BACKUP_FIELDS,
     RESTORE_FIELDS,

@@ -18,8 +18,8 @@ from etcd_component.inventory.building import (
     promoted,
 )
 from etcd_component.inventory.checks import trusted_cas
-from etcd_component.inventory.reading.groups import Group, Host, Vars
-from etcd_component.inventory.reading.variables import agree, report_unusable
+from etcd_component.inventory.reading.groups import Group, Host
+from etcd_component.inventory.reading.variables import Vars, agree, report_unusable
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameter_table import LOGIN

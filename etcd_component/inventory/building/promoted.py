@@ -9,8 +9,7 @@ from typing import Any
 
 from etcd_component.advice.text import Text
 from etcd_component.inventory.building import options
-from etcd_component.inventory.reading.groups import Vars
-from etcd_component.inventory.reading.variables import report_unusable
+from etcd_component.inventory.reading.variables import Vars, report_unusable
 from etcd_component.inventory.schema.declarations import Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model.errors import Diagnostics, InvalidValue

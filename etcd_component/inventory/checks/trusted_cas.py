@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.inventory.reading.groups import Vars
+from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import EXTERNAL, Cluster, Settings

@@ -17,8 +17,6 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, shown
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 
-__all__ = ["Group", "Host", "Vars", "read_groups"]
-
 
 @dataclass(frozen=True, slots=True)
 class Host:

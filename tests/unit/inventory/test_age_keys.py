@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 
 from etcd_component import inventory
-from etcd_component.inventory.arguments.loading import UNKNOWN, load_arguments
+from etcd_component.inventory.arguments.loading import load_arguments
+from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.inventory.values import age_keys
 from etcd_component.model.errors import InvalidValue
 from etcd_component.state.records.stack import StackRecord

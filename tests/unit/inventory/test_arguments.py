@@ -22,11 +22,8 @@ from etcd_component import (
 from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.advice.text import in_argument_terms, render
 from etcd_component.inventory.arguments import table
-from etcd_component.inventory.arguments.loading import (
-    UNKNOWN,
-    load_arguments,
-    load_monitor,
-)
+from etcd_component.inventory.arguments.loading import load_arguments, load_monitor
+from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
