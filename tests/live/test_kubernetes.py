@@ -129,9 +129,8 @@ def write_megabytes(root, prefix, count):
 
 def free_pages(root):
     write_megabytes(root, "/waste/", 20)
-    root(
-        "compact", "--physical", str(root.json("del", "--prefix", "/waste/")["header"]["revision"])
-    )
+    revision = root.json("del", "--prefix", "/waste/")["header"]["revision"]
+    root("compact", "--physical", "--command-timeout=60s", str(revision))
 
 
 @pytest.mark.feature("kubernetes", "defrag")
