@@ -164,6 +164,8 @@ def test_no_write_waits_for_the_defragmentation_of_a_large_database(
         print(
             f"{label}: took {[round(b - a, 2) for a, b in spans]} s; longest write {longest:.2f} s"
         )
+        # etcd fails a held write after seven seconds, and the next one goes to another member.
+        spans = [(begin, min(end, begin + 6)) for begin, end in spans]
         return [
             not any(begin + (end - begin) / 3 < done < end for _, done in traffic.spans)
             for begin, end in spans
