@@ -184,9 +184,10 @@ class Job:
         is_stored = False
         if due:
             self._prune_first(due)
+            may_wait = scheduled and not self._errors
             is_stored = self._back_up(due)
-            if scheduled and not is_stored and self._is_paused(node_state.read(instance.paths)):
-                say(f"{instance.name}: no backup now; an update has stopped this member")
+            if may_wait and not is_stored and self._is_paused(node_state.read(instance.paths)):
+                say(f"{instance.name}: no backup now; this member waits for an update")
                 return False, []
         elif not self._errors:
             say(f"{instance.name}: no backup is due")

@@ -224,6 +224,18 @@ def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
     assert bool(member.record.of("one").error) == bool(failures)
 
 
+def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member, monkeypatch):
+    def refuse_connection(*_):
+        raise ConnectionRefused("connection refused")
+
+    markers.note_stopped_for_restore(member.machine.paths)
+    member.serves, member.stores["two"].error = False, "access denied"
+    monkeypatch.setattr(member, "call", refuse_connection)
+    with pytest.raises(Refusal, match="access denied"):
+        member.run()
+    assert "access denied" in member.record.of("two").error
+
+
 def test_scheduled_backup_waits_until_due_but_manual_one_does_not(member: Member) -> None:
     member.run()
     member.now += HOUR - 1
