@@ -20,7 +20,8 @@ SHARED = "etcd_component/shared"
 SOURCES = (AGENT, SHARED)
 DECISIONS = (
     f"{AGENT}/decide",
-    *(f"{SHARED}/{room}" for room in ("access", "adoption", "members", "operations", "space")),
+    *(f"{SHARED}/{room}" for room in ("access", "members", "operations", "space")),
+    *map(str, Path(SHARED).glob("adoption/adoption*.py")),
 )
 UNIT_TESTS = "tests/unit"
 AGENT_TESTS = (f"{UNIT_TESTS}/agent", f"{UNIT_TESTS}/shared")
