@@ -10,6 +10,7 @@ from pathlib import Path
 
 from dev.lab import cache, precompiled, precompiled_modules
 from dev.lab.shell import run
+from etcd_component.remote_agent import agent_file
 
 VARIABLE = "ETCD_LAB_LEAN"
 """If this environment variable is 1, nodes are lean."""
@@ -46,7 +47,7 @@ _FILES = {
 }
 
 _CHECKOUT = Path(__file__).parents[2]
-_AGENT = tuple(f"etcd_component/{name}" for name in ("advice", "agent", "etcd_api", "shared"))
+_AGENT = tuple(f"etcd_component/{name}" for name in agent_file.PACKAGES)
 
 # Importing `inspect` takes a tenth of a run of the agent, and `dataclasses` needs little of it.
 _LATE_INSPECT = """

@@ -8,7 +8,7 @@ import zipfile
 from functools import cache
 from pathlib import Path
 
-_PACKAGES = ("advice", "agent", "etcd_api", "shared")
+PACKAGES = ("advice", "agent", "etcd_api", "shared")
 _DIRECTORY = Path(".etcd-node")
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 """The earliest date of a zip archive."""
@@ -41,7 +41,7 @@ def agent() -> bytes:
 def packed(directory: Path) -> bytes:
     """An archive of the agent's packages in `directory`."""
     contents = {"__main__.py": _MAIN.encode(), "etcd_component/__init__.py": b""}
-    for package in _PACKAGES:
+    for package in PACKAGES:
         for path in (directory / package).rglob("*.py"):
             # Lock files of editors are dangling links.
             if path.is_file():
