@@ -26,7 +26,7 @@ from etcd_component.shared.access.permissions import desired, parse_permissions
 from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.io.files import atomic_write
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
-from etcd_component.shared.protocol.sections import as_sections
+from etcd_component.shared.protocol.sections import join_sections
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -100,8 +100,8 @@ def _find_unmanaged(run: Run[DeclareOptions], state: NodeState, session: Session
         adoption = state.adoption
         advice = unmanaged_advice(serves_pigsty=adoption is not None and adoption.origin == PIGSTY)
         warn(Text("unmanaged: {more}; {advice}", more=more, advice=advice))
-    parts = {"users": "\n".join(declared.users), "roles": "\n".join(declared.roles)}
-    atomic_write(paths.desired_access, as_sections(parts))
+    parts = {"users": "\n".join(declared.users) + "\n", "roles": "\n".join(declared.roles) + "\n"}
+    atomic_write(paths.desired_access, join_sections(parts))
 
 
 def _declarable(kind: str, name: str) -> str:

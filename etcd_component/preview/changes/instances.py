@@ -19,7 +19,7 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.result import digest
-from etcd_component.shared.protocol.sections import as_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
 
@@ -208,5 +208,5 @@ def _exporter(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> 
         yield _Change("start<s|> to export node metrics")
     elif before is not None and not units:
         yield _Change("stop<s|> exporting node metrics")
-    elif before is not None and before != sections(as_sections(units)):
+    elif before is not None and before != sections(join_sections(units)):
         yield _Change("export<s|> node metrics with new settings")

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.shared.protocol.sections import as_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.stack import StackRecord
 
 
@@ -40,5 +40,5 @@ def changes(
 def _differ(recorded: Mapping[str, str], monitor: Monitor, clusters: Sequence[Cluster]) -> bool:
     """Whether the recorded files differ from those that the monitor gets."""
     watched = [MonitoredCluster.from_model(cluster, "", "", "") for cluster in clusters]
-    desired = sections(as_sections(bundle.monitor_files(monitor, watched)))
+    desired = sections(join_sections(bundle.monitor_files(monitor, watched)))
     return {name: text for name, text in recorded.items() if name != "end"} != desired

@@ -16,11 +16,6 @@ def sections(text: str) -> dict[str, str]:
     return {name: f"{body}\n" if body else "" for name, body in zip(parts[::2], bodies)}
 
 
-def as_sections(parts: Mapping[str, str]) -> str:
-    """The text that `sections` parses."""
-    return "".join(f"--- {name}\n{content}\n" for name, content in parts.items())
-
-
 def join_sections(files: Mapping[str, str]) -> str:
     """Each file after a line `--- NAME`. Contents end with a newline or are empty."""
     return "".join(f"--- {name}\n{content}" for name, content in files.items())

@@ -22,7 +22,7 @@ from etcd_component.agent.adopt import simple_yaml
 from etcd_component.agent.etcd import accounts, wal
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.sections import as_sections, join_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.shared.restore import database_file, protobuf
 from tests.unit.agent.etcd.test_wal import STATE, entry, metadata
 from tests.unit.databases import PAGE, database, leaf
@@ -173,7 +173,6 @@ def test_sections_return_what_was_joined():
     for text in texts(join_sections(parts), 2000):
         parsed = sections(f"{text}\n")
         assert sections(join_sections(parsed)) == parsed
-        assert sections(as_sections(parsed)) == parsed
 
 
 MANIFEST = Manifest("etcd", 2**63, "etcd-1", 9, 7, 5, 9, "aa", "bb", "3.6.14", 1, ("age1x",))

@@ -20,7 +20,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.version import Change
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
-from etcd_component.shared.protocol.sections import as_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, sections
 from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine
@@ -213,7 +213,7 @@ LOGINS = "client-transport-security:\n  client-cert-auth: true\n"
 def declared(node, more="", **changes):
     """Standard input of `config`. Both of its files differ from the installed ones."""
     settings = f"{settings_with(node, **changes)}log-level: warn\n{more}"
-    return as_sections({"etcd.yaml": settings, UNIT: f"{OUR_UNIT}[Service]\n"})
+    return join_sections({"etcd.yaml": settings, UNIT: f"{OUR_UNIT}[Service]\n"})
 
 
 def test_certificate_logins_are_not_allowed_while_an_ordinary_ca_is_trusted(joined):
@@ -240,7 +240,7 @@ def test_unit_that_appeared_after_the_preflight_is_not_replaced(joined, etcd):
 
 @pytest.mark.parametrize("name", ["etcd.yaml", UNIT])
 def test_empty_file_is_not_installed(joined, name):
-    incomplete = as_sections(sections(declared(joined)) | {name: ""})
+    incomplete = join_sections(sections(declared(joined)) | {name: ""})
     joined.refuses("config", f"no section `--- {name}`", incomplete)
 
 
@@ -311,5 +311,5 @@ def test_move_changes_the_address_but_not_the_name(machine):
 def test_data_of_a_member_that_has_left_stays_marked_so(joined, etcd):
     etcd.run("leave")
     sections = {"etcd.yaml": joined.paths.settings.read_text(), UNIT: OUR_UNIT}
-    joined.run("config", as_sections(sections))
+    joined.run("config", join_sections(sections))
     assert "left" in data_owner.read(joined.data)

@@ -11,7 +11,7 @@ from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.shared.machine.monitor_paths import ALERTS, STORE
-from etcd_component.shared.protocol.sections import as_sections
+from etcd_component.shared.protocol.sections import join_sections
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 
@@ -27,8 +27,8 @@ def free(system):
 def monitor(free, monkeypatch):
     """An installed monitor without targets, whose servers answer."""
     free.run(claim(free))
-    installed = {STORE: OUR_UNIT, ALERTS: OUR_UNIT, "url": "http://127.0.0.1:8428", "end": ""}
-    free.run(f"files --kind config --data {free.data}", as_sections(installed))
+    installed = {STORE: OUR_UNIT, ALERTS: OUR_UNIT, "url": "http://127.0.0.1:8428\n", "end": ""}
+    free.run(f"files --kind config --data {free.data}", join_sections(installed))
     free.write(free.data / "metrics", "samples")
     free.machine.systemctl_calls.clear()
     monkeypatch.setattr(client, "get", lambda _: "")

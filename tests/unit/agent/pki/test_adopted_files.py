@@ -19,7 +19,7 @@ from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Ad
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.sections import as_sections
+from etcd_component.shared.protocol.sections import join_sections
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import THEIR_UNIT
@@ -39,9 +39,9 @@ def _paths(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def install(pair: tuple[str, str] | None = None) -> str:
     """Run `tls`; without a pair the member keeps its own. Returns the kept certificate."""
-    parts = {"ca.crt": CA.pem, "revoked.crl": base64.b64encode(CA.crl()).decode()}
+    parts = {"ca.crt": CA.pem, "revoked.crl": base64.b64encode(CA.crl()).decode() + "\n"}
     parts |= dict(zip(("server.crt", "server.key"), pair or (), strict=False))
-    options, text = TlsOptions(keep_certificate=pair is None), as_sections(parts)
+    options, text = TlsOptions(keep_certificate=pair is None), join_sections(parts)
     run = frame.Run(commands.NODE, "tls", commands.COMMANDS["tls"], options, Waits(), (), [text])
     tls.run(run)
     return run.result.kept_certificate
