@@ -55,6 +55,10 @@ class Action(Enum):
 
     START_MACHINE = "start-machine"
     FREE_DISK = "free-disk"
+    SPEED_UP_DISK = "speed-up-disk"
+    OPEN_PORT = "open-port"
+    MEND_NETWORK = "mend-network"
+    """Let packets of every size pass between the members again."""
     DELETE_KEYS = "delete-keys"
     MAKE_ROOM = "make-room"
     """Compact, defragment and disarm with etcdctl, where the agent cannot."""

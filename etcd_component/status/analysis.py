@@ -20,6 +20,7 @@ from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
 from etcd_component.status.situation import admitted, situation_of
+from etcd_component.status.symptoms import causes_first
 from etcd_component.status.unfinished import with_unfinished
 from etcd_component.status.zones import zone_findings
 
@@ -48,9 +49,10 @@ def analyze(observation: Observation) -> Report:
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),
     )
-    situation = situation_of(observation, rows)
+    seen = list(findings)
+    situation = situation_of(observation, rows, seen)
     if not cluster.missing:
-        restores = with_restores(observation, rows, findings)
+        restores = with_restores(observation, rows, seen)
         found = with_unfinished(observation, rows, situation, restores)
     elif Operation.DESTROY in situation.under_way:
         found = with_unfinished(observation, rows, situation, with_mounts(rows, ()))
@@ -70,7 +72,7 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(admitted(situation, rows, found)),
+        tuple(admitted(situation, rows, causes_first(rows, found))),
         backups,
         observation.status.alarms,
         situation,

@@ -15,7 +15,7 @@ from etcd_component.model.text import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
-from etcd_component.status import defrag, zones
+from etcd_component.status import defrag, fix, zones
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, RemedyKind, Report, Row
@@ -270,6 +270,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
             for finding in report.findings
         ],
         "edits": list(edits(report)),
+        "fix": [_step_json(step) for step in fix.steps_of(report)],
     }
 
 

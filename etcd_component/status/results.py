@@ -10,7 +10,7 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.members import ClusterStatus
@@ -62,6 +62,15 @@ class Finding:
     """Of a half-done operation: the remedy that ends it in the other direction."""
     separator: str = "; "
     """What stands between the problem and the words of the remedy."""
+    explains: tuple[str, ...] = ()
+    """Of a cause: the members that it ails. Their symptoms get no remedy of their own."""
+    trouble: Trouble | None = None
+    """Of a cause: what it means for the table, which rules on all other remedies."""
+
+    @property
+    def is_cause(self) -> bool:
+        """Whether it is a fault of a machine or the network, from which other findings follow."""
+        return bool(self.explains or self.trouble) and not self.note
 
     @property
     def message(self) -> str:

@@ -21,10 +21,13 @@ from etcd_component.status.mount_findings import mount_first
 from etcd_component.status.results import Finding, Observation, Row
 
 
-def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
+def situation_of(
+    observation: Observation, rows: tuple[Row, ...], findings: Iterable[Finding]
+) -> Situation:
     """What the state and the nodes show to be under way, and what ails the cluster."""
     recorded = observation.cluster.situation
     troubles = set(_of_quorum(rows, lambda row: row.is_up))
+    troubles |= {each.trouble for each in findings if each.is_cause and each.trouble}
     if any(alarm.kind == NOSPACE for alarm in observation.status.alarms):
         # Only a compaction tells live data from history.
         troubles.add(Trouble.NOSPACE_HISTORY)

@@ -1,0 +1,31 @@
+"""Puts causes before their symptoms, and takes the remedies from those. Pure."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.status.results import Finding, Row
+
+_OF_MEMBER = frozenset({
+    *("no-answer", "not-healthy", "lag", "unit-down"),
+    *("unstarted", "is-learner", "not-joined", "defrag-failed"),
+})  # fmt: skip
+"""What a member shows if its machine or its network ails it."""
+_OF_CLUSTER = frozenset({"no-list"})
+_SEE_CAUSE = by_hand(Action.REFER, "see the cause above")
+
+
+def causes_first(rows: tuple[Row, ...], findings: Iterable[Finding]) -> Iterator[Finding]:
+    """The causes, then the other findings. A symptom refers to its cause."""
+    findings = list(findings)
+    causes = [finding for finding in findings if finding.is_cause]
+    ailing = {name for cause in causes for name in cause.explains}
+    if causes and not any(row.observed.healthy for row in rows):
+        ailing |= {row.name for row in rows if row.is_waiting or not row.observed.error}
+    yield from causes
+    for finding in findings:
+        if finding.is_cause:
+            continue
+        is_of_member = finding.key in _OF_MEMBER and finding.member in ailing
+        is_symptom = is_of_member or (causes and finding.key in _OF_CLUSTER)
+        yield replace(finding, remedy=_SEE_CAUSE) if is_symptom else finding
