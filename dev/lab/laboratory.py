@@ -17,6 +17,7 @@ from dev.lab import (
     delay,
     disk,
     firewall,
+    hardened,
     keys,
     monitor,
     mounts,
@@ -402,6 +403,8 @@ class Lab:
                 return postgres.layers(self.say)
             case monitor.NAME:
                 return monitor.layers(self.say)
+            case hardened.NAME:
+                return hardened.layers(self.say)
             case suite:
                 return (base.ensure(self.say, suite or base.NODES),)
 

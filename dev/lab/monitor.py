@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
 from typing import TYPE_CHECKING
 
-from dev.lab import base, cache, disk, mounts
-from dev.lab.shell import run
+from dev.lab import base, disk, layer
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,21 +32,7 @@ def layers(say: Callable[[str], None]) -> tuple[Path, ...]:
 
     Raises LabError when a package cannot be fetched.
     """
-    below = base.ensure(say, base.NEXT)
-    recipe = f"{below.parent.name}\n{_CUSTOMIZE}"
-    key = hashlib.sha256(recipe.encode()).hexdigest()[:12]
-
-    def build(target: Path) -> None:
-        say("VictoriaMetrics: downloading the package (once)")
-        mounts.overlay("etcd-lab-monitor", target, (below,))
-        root = target / "root"
-        try:
-            (root / "etc/resolv.conf").write_text(disk.resolvers())
-            run(["chroot", str(root), "sh"], stdin=_CUSTOMIZE)
-        finally:
-            mounts.unmount_below(root)
-
-    return cache.cached(f"lab-base/monitor-{key}", build) / "upper", below
+    return layer.add(NAME, _CUSTOMIZE, (base.ensure(say, base.NEXT),), say)
 
 
 def is_enabled(naming: Naming) -> bool:
