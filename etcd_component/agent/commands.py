@@ -315,4 +315,5 @@ JSON: {"name": "root", "password": "..."}. A second line may have the previous p
     formats.require_known_on_node,
     lambda options: claim_file.terms(Paths(options.cluster)),
     required_disks.require,
+    "probes.survey:explain_run",
 )

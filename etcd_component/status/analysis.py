@@ -10,6 +10,7 @@ from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
+from etcd_component.status.cause_findings import cause_findings
 from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.desired import DesiredMember
@@ -41,6 +42,7 @@ def analyze(observation: Observation) -> Report:
     serving = next((row.name for row in voters if row.observed.healthy), "")
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
+        cause_findings(rows),
         cluster_findings(observation, rows, has_quorum=has_quorum),
         with_mounts(
             rows, with_disks(rows, with_lost_writes(rows, member_findings(observation, rows)))

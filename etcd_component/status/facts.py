@@ -12,7 +12,15 @@ from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
-_OPTIONAL = {"under_way", "disks", "has_boot_drop_in", "dependents", "unmounted", "hidden_data"}
+_OPTIONAL = {
+    "under_way",
+    "disks",
+    "has_boot_drop_in",
+    "dependents",
+    "unmounted",
+    "hidden_data",
+    "readings",
+}
 """Fields that the agent of an earlier release omits."""
 
 

@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from etcd_component import ssh
+from etcd_component.agent.probes import survey
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
@@ -21,6 +22,14 @@ PRIVATE_KEY = (
 )
 
 Read = Callable[..., tuple[tuple[Cluster, ...], tuple[str, ...]]]
+
+
+@pytest.fixture(autouse=True)
+def no_probes(monkeypatch):
+    """They would measure the machine that runs the tests. Returns the real list."""
+    real = survey.PROBES
+    monkeypatch.setattr(survey, "PROBES", {})
+    return real
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
+from etcd_component.agent.probes import survey
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import pause_after
@@ -205,6 +206,9 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
             ),
             details,
         )
+    symptom = f"{instance.name} does not become ready: " + reason
+    if explained := survey.explain(instance.paths, run.options.peers, symptom):
+        refuse(explained, details)
     cause = f" ({last_crash.text})" if last_crash else ""
     fix = "Fix that and run `pulumi up` again"
     if last_crash.kind == crash.DATA:

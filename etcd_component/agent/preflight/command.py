@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.preflight import (
+    diagnosis,
     disk,
     fapolicyd,
     file_access,
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PreflightOptions
 
 _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
+    diagnosis.causes,
     machine.programs,
     machine.age,
     ownership.holder,

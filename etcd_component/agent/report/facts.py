@@ -30,6 +30,8 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers
+from etcd_component.agent.probes import survey
+from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import (
     claim_file,
@@ -77,6 +79,8 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
     if instance is None:
         return {"schema": SCHEMA, **asdict(facts)}
     facts = _with_instance(facts, instance, node_state.read(paths))
+    if target := Target.find(paths):
+        facts = replace(facts, readings=survey.take(target))
     return {"schema": SCHEMA, **asdict(facts), "members": _members(instance)}
 
 

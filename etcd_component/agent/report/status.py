@@ -15,6 +15,8 @@ from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import crash, divergence, hidden_data, readiness
+from etcd_component.agent.probes import survey
+from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, describe
 from etcd_component.agent.runtime import claim_file, disks, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
@@ -69,6 +71,7 @@ def _describe(paths: Paths) -> bool:
     instance, client = Instance.load(paths), Client(paths.pki)
     unit, state = systemd.show(paths.unit), node_state.read(paths)
     say(f"instance    {instance.name} of cluster {paths.cluster}, data in {instance.data}")
+    has_cause = _describe_causes(paths)
     say(f"unit        {describe.unit(paths, unit)}")
     say(f"version     {describe.version(instance, client)}")
     say(f"files       {describe.file_state(paths, state, unit)}")
@@ -111,7 +114,18 @@ def _describe(paths: Paths) -> bool:
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
         say(Text("to do       {fix}", fix=fix))
     serves = _describe_members(instance, client)
-    return serves and unit.is_active and stage == JOINED and not missing
+    return serves and unit.is_active and stage == JOINED and not missing and not has_cause
+
+
+def _describe_causes(paths: Paths) -> bool:
+    """Print what the probes show. Returns whether that is a problem."""
+    target = Target.find(paths)
+    causes = survey.causes(target) if target else []
+    for cause in causes:
+        say(
+            ("note        " if cause.is_note else "cause       ") + cause.line + "; " + cause.remedy
+        )
+    return any(not cause.is_note for cause in causes)
 
 
 def _describe_members(instance: Instance, client: Client) -> bool:

@@ -15,6 +15,7 @@ from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import output
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.machine.paths import Paths
@@ -101,6 +102,8 @@ class Program(NamedTuple):
     """The --terms that the machine was claimed with, by a run's options."""
     require_disks: Callable[[Run[Any]], None] = lambda _: None
     """Raises Refusal if a command that changes a claimed machine lacks a disk."""
+    explain: str = ""
+    """The function that puts the cause before a step's symptom, in the same format."""
 
 
 @dataclass(frozen=True)
@@ -156,17 +159,19 @@ def main(program: Program, argv: Sequence[str]) -> int:
         run = _read(program, argv)
         _execute(run)
     except Refusal as refusal:
-        return _fail(program, str(refusal), refusal.details)
+        text = _with_cause(run, refusal.problem) if isinstance(refusal, Symptom) else ""
+        return _fail(program, text or str(refusal), refusal.details)
     except (Stopped, KeyboardInterrupt):
         text = f"stopped while {output.being_done()}; it is safe to run this again"
         return _fail(program, text)
     except TimeLimit:
         assert run is not None
-        _fail(program, _gave_up(run), program.last_words(run))
+        text = _with_cause(run, f"gave up after {run.limit} s while {output.being_done()}")
+        _fail(program, text or _gave_up(run), program.last_words(run))
         return _TIMED_OUT
     except ApiError as error:
         text = f"failed while {output.being_done()}: " + str(error)
-        return _fail(program, text + ". Run this again")
+        return _fail(program, _with_cause(run, text) or text + ". Run this again")
     except BrokenPipeError:
         # The reader closed the pipe.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -174,7 +179,7 @@ def main(program: Program, argv: Sequence[str]) -> int:
     except OSError as error:
         where = f" ({error.filename})" if error.filename else ""
         text = f"failed while {output.being_done()}: {error.strerror or error}{where}"
-        return _fail(program, f"{text}. Fix that and run this again")
+        return _fail(program, _with_cause(run, text) or f"{text}. Fix that and run this again")
     return 0
 
 
@@ -257,6 +262,20 @@ def _set_limit(run: Run[Options]) -> None:
 def _gave_up(run: Run[Options]) -> str:
     doing = output.being_done()
     return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
+
+
+def _with_cause(run: Run[Options] | None, symptom: str) -> str:
+    """The message of a failed step whose cause the probes see; otherwise empty."""
+    if run is None or not (run.program.explain and run.command.limit):
+        return ""
+    # The probes have a limit of their own.
+    remaining = signal.alarm(0)
+    try:
+        return str(_load(run.program.explain)(run, symptom))
+    except (OSError, Refusal, Stopped, KeyboardInterrupt):
+        return ""
+    finally:
+        signal.alarm(remaining and _GRACE)
 
 
 def _fail(program: Program, text: str, details: str = "") -> int:

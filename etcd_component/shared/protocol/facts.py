@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.space.disk import Disk
@@ -151,6 +152,7 @@ class Facts:
     unmounted: tuple[Missing, ...] = ()
     """One with the details of `missing_mount`. Release 0.4 omits it."""
     hidden_data: tuple[HiddenData, ...] = ()
+    readings: Readings = Readings()  # noqa: RUF009 - it is frozen
 
     @property
     def missing_disk(self) -> "Missing | None":

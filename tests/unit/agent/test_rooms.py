@@ -14,7 +14,7 @@ LAYERS = (
     "decide",
     "runtime",
     "etcd",
-    "fence adopt",
+    "fence adopt probes",
     "member",
     "pki rbac upgrade preflight",
     "backup defrag",

@@ -1,0 +1,39 @@
+"""The preflight's use of the probes and the list of causes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.probes import survey
+from etcd_component.agent.probes.target import Target
+from etcd_component.shared.machine.finding import Finding, Remark, in_sentences
+from etcd_component.shared.members.peer import parse_peers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.preflight.subject import Subject
+
+
+def causes(subject: Subject) -> Iterator[Finding | Remark]:
+    """The probes show nothing that would keep a new member from working."""
+    target = _target(subject)
+    for cause in survey.causes(target):
+        problem = cause.problem if cause.member == target.name else cause.line
+        finding = Finding(problem, cause.remedy)
+        # The update of a member may be the cure.
+        yield Remark(in_sentences(finding)) if cause.is_note or subject.has_joined else finding
+
+
+def _target(subject: Subject) -> Target:
+    options = subject.options
+    host = f"[{options.address}]" if ":" in options.address else options.address
+    return Target(
+        subject.paths,
+        options.name,
+        subject.data,
+        f"https://{host}:{options.peer_port}" if host else "",
+        f"https://{host}:{options.client_port}" if host else "",
+        tuple(peer for peer in parse_peers(options.peers) if peer.name != options.name),
+        is_preflight=True,
+    )

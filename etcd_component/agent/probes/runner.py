@@ -1,0 +1,43 @@
+"""Runs probes side by side, so that one that is slow, hangs or fails costs only its own result."""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import TYPE_CHECKING, TypeVar
+
+from etcd_component.shared.diagnosis.readings import Unknown
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+_T = TypeVar("_T")
+
+
+def gather(
+    probes: Mapping[str, Callable[[], _T]], seconds: float
+) -> tuple[dict[str, _T], tuple[Unknown, ...]]:
+    """The results that are ready within `seconds`, by name, and why each other one is missing.
+
+    A probe that is late keeps running until the program ends, so it must change nothing.
+    """
+    results: dict[str, _T] = {}
+    errors: dict[str, Unknown] = {}
+
+    def attempt(name: str) -> None:
+        try:
+            results[name] = probes[name]()
+        except Exception as error:  # noqa: BLE001 - not even a bug may cost the other results
+            errors[name] = Unknown(name, f"{type(error).__name__}: {error}"[:200])
+
+    # Python waits for the threads of a pool when it exits, but not for daemons.
+    threads = [threading.Thread(target=attempt, args=(name,), daemon=True) for name in probes]
+    end = time.monotonic() + seconds
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(max(end - time.monotonic(), 0))
+    ready = {name: results[name] for name in probes if name in results}
+    late = f"no answer within {seconds:g} s"
+    missing = (name for name in probes if name not in ready)
+    return ready, tuple(errors.get(name) or Unknown(name, late, timed_out=True) for name in missing)

@@ -1,0 +1,49 @@
+"""The one list of probes, and the diagnosis of this node from their readings."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.probes import runner
+from etcd_component.agent.probes.target import Target
+from etcd_component.shared.diagnosis.cause import before_symptom
+from etcd_component.shared.diagnosis.causes import diagnose
+from etcd_component.shared.diagnosis.readings import Readings
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.diagnosis.cause import Cause
+    from etcd_component.shared.machine.paths import Paths
+
+SECONDS = 8.0
+"""The limit of each probe. One that waits gives up after 5 s, which leaves time on a busy node."""
+
+PROBES: dict[str, Callable[[Target], Any]] = {}
+"""By the field of `Readings` that takes the result."""
+
+
+def take(target: Target) -> Readings:
+    """Run all probes."""
+    probes = {name: partial(probe, target) for name, probe in PROBES.items()}
+    results, unknown = runner.gather(probes, SECONDS)
+    return Readings(unknown=unknown, **results)
+
+
+def causes(target: Target) -> list[Cause]:
+    """What this node alone can tell to be wrong."""
+    return diagnose({target.name: take(target)})
+
+
+def explain(paths: Paths, peers: str, symptom: str) -> str:
+    """The message of a step that has failed with `symptom`; empty if no cause is seen."""
+    target = Target.find(paths, peers)
+    found = [cause for cause in causes(target) if not cause.is_note] if target else []
+    return before_symptom(found, symptom) if found else ""
+
+
+def explain_run(run: Run, symptom: str) -> str:
+    """The same for the frame."""
+    return explain(run.paths, getattr(run.options, "peers", ""), symptom)

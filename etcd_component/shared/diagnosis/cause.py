@@ -1,0 +1,47 @@
+"""The cause of a trouble, and its words in a failed step."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text, join
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.advice.remedy import Remedy
+    from etcd_component.shared.operations.operations import Trouble
+
+
+@dataclass(frozen=True)
+class Cause:
+    """What the readings show to be wrong."""
+
+    key: str
+    """The key of its finding in the status."""
+    problem: str
+    """What was seen, without a full stop. It is printed after the name of `member`."""
+    remedy: Remedy
+    member: str = ""
+    """The instance on whose machine it is; empty if it is on none in particular."""
+    explains: tuple[str, ...] = ()
+    """The members whose symptoms follow from it."""
+    trouble: Trouble | None = None
+    is_note: bool = False
+    """Whether etcd works in spite of it. Then it fails no preflight, and explains no failure."""
+
+    @property
+    def line(self) -> str:
+        """The problem after the name of its member."""
+        return self.member + ": " + self.problem if self.member else self.problem
+
+
+def before_symptom(causes: Sequence[Cause], symptom: str) -> str:
+    """The message of a failed step: the causes, what has failed, and the fix for the causes."""
+    return Text(
+        "{causes}. As a result: {symptom}. Fix: {fixes}; then run this again",
+        causes=join(". ", (cause.line for cause in causes)),
+        symptom=symptom,
+        fixes=join("; ", dict.fromkeys(cause.remedy for cause in causes)),
+    )
