@@ -1,0 +1,57 @@
+"""Faults of a node's network, each for the length of a `with` block. `Lab.cut` makes partitions.
+
+The rules are in the node's own network namespace, and leave alone what this machine sends.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from typing import TYPE_CHECKING
+
+from dev.lab import firewall
+from dev.lab.shell import attempt, run
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from contextlib import AbstractContextManager
+
+    from dev.lab import Lab
+
+DROP, REJECT = "DROP", "REJECT"
+PROHIBIT = "REJECT --reject-with icmp-admin-prohibited"
+"""What firewalld does."""
+RESET = "REJECT --reject-with tcp-reset"
+"""It looks like a port on which nothing listens."""
+
+
+@contextlib.contextmanager
+def rules(lab: Lab, number: int, *lines: str, ipv6: bool = False) -> Iterator[None]:
+    """Rules of iptables, each of which begins with its chain."""
+    program = firewall.backend().replace("iptables", "ip6tables" if ipv6 else "iptables")
+    inside = ["ip", "netns", "exec", lab.naming.namespace(number), program, "-w"]
+    with contextlib.ExitStack() as added:
+        for line in lines:
+            run([*inside, "-I", *line.split()])
+            # A node that was replaced meanwhile has lost its rules.
+            added.callback(attempt, [*inside, "-D", *line.split()])
+        yield
+
+
+def closed_port(
+    lab: Lab, number: int, port: int = 2380, how: str = REJECT, *, outgoing: bool = False
+) -> AbstractContextManager[None]:
+    """A reloaded firewall: established connections go on, and new ones between nodes fail."""
+    chain = _between_nodes(lab, outgoing=outgoing)
+    return rules(lab, number, f"{chain} -p tcp --syn --dport {port} -j {how}")
+
+
+def small_mtu(lab: Lab, number: int, size: int = 1400) -> AbstractContextManager[None]:
+    """The path from the other nodes drops larger packets, and all of ICMP."""
+    chain = _between_nodes(lab, outgoing=False)
+    large = f"-m length --length {size + 1}:65535"
+    return rules(lab, number, f"{chain} {large} -j DROP", f"{chain} -p icmp -j DROP")
+
+
+def _between_nodes(lab: Lab, *, outgoing: bool) -> str:
+    chain = "OUTPUT -o eth0 ! -d" if outgoing else "INPUT -i eth0 ! -s"
+    return f"{chain} {lab.naming.gateway}"
