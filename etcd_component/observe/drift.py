@@ -5,6 +5,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -14,7 +15,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status import desired, members, nodes
+from etcd_component.status import desired, members, nodes, relay
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.results import Observation, Report
@@ -28,6 +29,8 @@ _CONNECT_SECONDS: Final = 2
 """Limit of connecting to a node."""
 _REQUEST_SECONDS: Final = 1.5
 """Limit of a request to a member."""
+_RELAY_SECONDS: Final = 8.0
+"""Further time for members that must be queried through their nodes."""
 _TIMED_OUT: Final = "timed out"
 
 
@@ -43,6 +46,8 @@ class DriftObserver:
         )
         self._facts: dict[str, Facts | str] = {}
         self._observations: dict[str, Observation] = {}
+        self._relays: dict[str, members.Dial] = {}
+        self._cluster_count: int | None = None
         self.problem = ""
         """Why nothing could be observed."""
         self._node_threads = {
@@ -65,12 +70,14 @@ class DriftObserver:
                 if member.name in self._node_threads:
                     self._wait_for(self._node_threads[member.name])
         self.clean_up()
-        if self._members_thread.is_alive() and not self.problem:
+        if len(observations) != self._cluster_count and not self.problem:
             self.problem = "timed out while querying a member"
         return [analyze(self._with_facts(observation)) for observation in observations]
 
     def _wait_for(self, thread: threading.Thread) -> None:
-        thread.join(max(0.0, self._deadline - time.monotonic()))
+        # Another thread may extend the deadline meanwhile.
+        while thread.is_alive() and (left := self._deadline - time.monotonic()) > 0:
+            thread.join(left)
 
     def clean_up(self) -> None:
         """Remove the files with private keys."""
@@ -89,6 +96,7 @@ class DriftObserver:
         login, directory = instance.node.login, Path(self._directory.name) / instance.name
         try:
             node = client.prepare(login, directory, dial_seconds=_CONNECT_SECONDS)
+            self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)
         except InspectionError as error:
             self._facts[instance.name] = str(error)
@@ -102,6 +110,7 @@ class DriftObserver:
         except ReportedError as error:
             self.problem = str(error)
             return
+        self._cluster_count = len(clusters)
         threads = [_start_thread(self._query_cluster, cluster) for cluster in clusters]
         for thread in threads:
             thread.join()
@@ -109,15 +118,28 @@ class DriftObserver:
     def _query_cluster(self, cluster: DesiredCluster) -> None:
         try:
             tls = members.client_context(cluster, Path(self._directory.name))
-            member_statuses, cluster_status = query_members(cluster, tls, {}, _REQUEST_SECONDS)
+            direct, status = query_members(cluster, tls, {}, _REQUEST_SECONDS)
+            # This observation counts if the nodes take too long.
+            self._observations[cluster.name] = Observation(cluster, direct, status, {}, 0)
+            if relays := {
+                member.client_url: self._relays[member.name]
+                for member in cluster.members
+                if not direct[member.client_url].reached and self._runs_etcd(member.name)
+            }:
+                self._deadline = max(self._deadline, time.monotonic() + _RELAY_SECONDS)
+                seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, direct)
+                self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
         except ReportedError as error:
             self.problem = str(error)
         except OSError as error:
             self.problem = error.strerror or str(error)
-        else:
-            self._observations[cluster.name] = Observation(
-                cluster, member_statuses, cluster_status, {}, 0
-            )
+
+    def _runs_etcd(self, name: str) -> bool:
+        """Whether the node of an instance says so, once it is inspected."""
+        if name in self._node_threads:
+            self._wait_for(self._node_threads[name])
+        facts = self._facts.get(name)
+        return isinstance(facts, Facts) and facts.unit == "active"
 
 
 def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thread:

@@ -118,9 +118,20 @@ def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """
     program = agent_file.agent()
     loader = _LOADER.format(name="etcd-node", size=len(program), install=INSTALL_PYTHON)
+    return _python(loader, argv, sudo=sudo), program
+
+
+def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
+    """As `loaded`, for a script of `agent/first_contact`, which is much smaller than the agent."""
+    program = _source(module).encode()
+    loader = f"import sys;exec(sys.stdin.buffer.read({len(program)}))"
+    return _python(loader, argv, sudo=sudo), program
+
+
+def _python(code: str, argv: Sequence[str], *, sudo: bool) -> str:
     # RHEL's sudo leaves /usr/local out.
-    script = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
-    return command_line([*as_root(sudo=sudo), "sh", "-c", script, "sh", loader, *argv]), program
+    shell = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
+    return command_line([*as_root(sudo=sudo), "sh", "-c", shell, "sh", code, *argv])
 
 
 def log_in(name: str) -> str:
@@ -165,11 +176,13 @@ def if_claimed() -> str:
 
 
 def _start(name: str, module: str) -> str:
-    source = resources.files("etcd_component") / "agent" / "first_contact" / f"{module}.py"
-    program = _condensed(source.read_text(encoding="utf-8"))
-    return _START.format(
-        name=name, program=shlex.quote(program), choose=_CHOOSE_PYTHON, install=INSTALL_PYTHON
-    )
+    program = shlex.quote(_source(module))
+    return _START.format(name=name, program=program, choose=_CHOOSE_PYTHON, install=INSTALL_PYTHON)
+
+
+def _source(module: str) -> str:
+    file = resources.files("etcd_component") / "agent" / "first_contact" / f"{module}.py"
+    return _condensed(file.read_text(encoding="utf-8"))
 
 
 def _condensed(source: str) -> str:

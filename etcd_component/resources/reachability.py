@@ -17,13 +17,18 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
+from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.resources import sdk
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status import relay
 
 _SECONDS = 1.0
 """Timeout of a connection."""
+_LOGIN_SECONDS = 2
 
 
 def report(
@@ -76,12 +81,17 @@ def silent(cluster: Cluster) -> dict[str, str]:
     """A warning for each instance that does not answer, by name.
 
     If none answers, a firewall may block all client ports from here, so only refused connections
-    count.
+    count. A member that its own node reaches is behind such a firewall, and gets no warning.
     """
     instances = cluster.present
     with ThreadPoolExecutor(len(instances) or 1) as pool:
         errors = list(pool.map(_connect, instances))
-    reached = None in errors
+        suspects = [
+            (instance, error)
+            for instance, error in zip(instances, errors, strict=True)
+            if error and (None in errors or isinstance(error, ConnectionRefusedError))
+        ]
+        answers = list(pool.map(_answers_its_node, (instance for instance, _ in suspects)))
     return {
         instance.name: Text(
             "{name} does not answer at {endpoint} ({problem}): its machine is off, etcd does not"
@@ -92,9 +102,18 @@ def silent(cluster: Cluster) -> dict[str, str]:
             problem=_described(error),
             new_address=NEW_ADDRESS,
         )
-        for instance, error in zip(instances, errors, strict=True)
-        if error and (reached or isinstance(error, ConnectionRefusedError))
+        for (instance, error), does_answer in zip(suspects, answers, strict=True)
+        if not does_answer
     }
+
+
+def _answers_its_node(instance: Instance) -> bool:
+    try:
+        with client.prepared(instance.node.login, dial_seconds=_LOGIN_SECONDS) as node:
+            relay.dial(node, instance.node.address, instance.client_port, _SECONDS).close()
+    except (InspectionError, Unreachable, OSError):
+        return False
+    return True
 
 
 def _connect(instance: Instance) -> OSError | None:

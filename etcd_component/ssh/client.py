@@ -26,6 +26,7 @@ UNREACHABLE = 255
 _DIAL_SECONDS = 4
 
 _NODE, _BASTION = "node", "bastion"
+_Stream = BinaryIO | socket.socket | int
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
 """What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
@@ -53,17 +54,6 @@ class SshClient:
             start_new_session=True,
             **streams,
         )
-
-    def dial(self, host: str, port: int, seconds: float = _DIAL_SECONDS) -> socket.socket:
-        """A TCP connection through the node. If it fails, the first read returns nothing."""
-        local, remote = socket.socketpair()
-        target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-        with remote:
-            # `ssh` ends when the connection is closed.
-            forward = ("-oServerAliveCountMax=2", "-W", target, _NODE)
-            self.start(*forward, stdin=remote, stdout=remote, stderr=subprocess.DEVNULL)
-        local.settimeout(max(seconds, _DIAL_SECONDS))
-        return local
 
     def with_host_keys(self, login: Login, alias: str = _NODE) -> Login:
         """The login with the host keys that a successful connection has learned on first use."""
@@ -100,10 +90,10 @@ def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS)
 
 
 @contextlib.contextmanager
-def prepared(login: Login, parent: Path | None = None) -> Iterator[SshClient]:
+def prepared(login: Login, parent: Path | None = None, **limits: int) -> Iterator[SshClient]:
     """As `prepare`, in a temporary directory that only its owner can read."""
     with tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent) as name:
-        yield prepare(login, Path(name, "ssh"))
+        yield prepare(login, Path(name, "ssh"), **limits)
 
 
 def run_once(
@@ -192,12 +182,14 @@ def _write(file: Path, text: str) -> None:
 def start_command(
     client: SshClient,
     command: str,
-    stdin: BinaryIO | int = subprocess.PIPE,
+    stdin: _Stream = subprocess.PIPE,
+    stdout: _Stream = subprocess.PIPE,
+    stderr: _Stream = subprocess.PIPE,
     *,
     verbose: bool = False,
 ) -> subprocess.Popen[bytes]:
-    """Start a command on a node, with pipes for its output."""
-    streams = {"stdin": stdin, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    """Start a command on a node."""
+    streams = {"stdin": stdin, "stdout": stdout, "stderr": stderr}
     return client.start("-Tv" if verbose else "-T", _NODE, command, **streams)
 
 

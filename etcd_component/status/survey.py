@@ -20,7 +20,7 @@ from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
-from etcd_component.status import desired, members, nodes
+from etcd_component.status import desired, members, nodes, relay
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.members import ClusterStatus, Dial
@@ -59,14 +59,15 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
             except InspectionError as error:
                 facts[member.name] = str(error)
                 continue
-            tunnels[member.client_url] = node.dial
+            tunnels[member.client_url] = partial(relay.dial, node)
             inspections[member.name] = pool.submit(
                 nodes.inspect, cluster.name, member.data_dir, node
             )
         statuses, cluster_status = query_members(cluster, tls, tunnels)
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     # Former members have no login, so they are reached through a node if the members were.
-    dial = next((tunnels[url] for url in tunnels if statuses[url].via_node), connection.dial)
+    urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]
+    dial = next((tunnels[url] for url in urls if statuses[url].via_node), connection.dial)
     former = query_former(cluster, facts.values(), tls, dial)
     return analyze(Observation(cluster, statuses, cluster_status, facts, time.time(), former))
 
@@ -91,34 +92,48 @@ def query_members(
     tls: ssl.SSLContext,
     tunnels: Mapping[str, Dial],
     seconds: float = members.SECONDS,
+    known: Mapping[str, ObservedMember] | None = None,
 ) -> tuple[dict[str, ObservedMember], ClusterStatus]:
     """The status of each member, by client URL, and that of the cluster.
 
-    A member that is unreachable from here is queried through its node, if `tunnels` has its URL.
+    A firewall may close the client ports to this machine. So a member that is unreachable from here
+    is queried through its node, if `tunnels` has its URL, and then through a node that has helped
+    with another member. `known` are direct answers, which are not asked for again.
     """
+    used: dict[str, Dial] = {}
+
+    def through(dial: Dial | None, url: str, direct: ObservedMember) -> ObservedMember:
+        if direct.reached or dial is None:
+            return direct
+        relayed = members.query_member(url, tls, dial, seconds)
+        if not relayed.reached:
+            return direct
+        used[url] = dial
+        return replace(relayed, via_node=True)
 
     def query(url: str) -> ObservedMember:
-        direct = members.query_member(url, tls, seconds=seconds)
-        if direct.reached or url not in tunnels:
-            return direct
-        # A firewall may block the client port from here, but not from the node itself.
-        through_node = members.query_member(url, tls, tunnels[url], seconds)
-        return replace(through_node, via_node=True) if through_node.reached else direct
+        direct = (known or {}).get(url) or members.query_member(url, tls, seconds=seconds)
+        return through(tunnels.get(url), url, direct)
 
-    statuses = _in_parallel(query, [member.client_url for member in cluster.members])
+    def query_all(urls: Sequence[str]) -> dict[str, ObservedMember]:
+        first = _in_parallel(query, urls)
+        other = next(iter(used.values()), None)
+        return _in_parallel(lambda url: through(other, url, first[url]), urls)
+
+    statuses = query_all([member.client_url for member in cluster.members])
     # The leader first, because the others forward each login to it.
     voters = [
         url for url, status in statuses.items() if status.has_leader and not status.is_learner
     ]
     voters.sort(key=lambda url: not statuses[url].is_leader)
-    ways = [(url, tunnels[url] if statuses[url].via_node else connection.dial) for url in voters]
+    ways = [(url, used.get(url, connection.dial)) for url in voters]
     cluster_status = members.query_cluster(ways, tls, cluster.root_passwords)
     undeclared = [
         member.client_url
         for member in cluster_status.members or ()
         if member.client_urls and not statuses.keys() & set(member.client_urls)
     ]
-    return statuses | _in_parallel(query, undeclared), cluster_status
+    return statuses | query_all(undeclared), cluster_status
 
 
 def query_former(

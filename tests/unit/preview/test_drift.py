@@ -251,6 +251,20 @@ def test_all_nodes_are_inspected_with_the_logins_of_the_inventory(
     assert observer.problem == ""
 
 
+def test_members_behind_a_firewall_are_queried_through_their_nodes(
+    node_answers, state, observation, monkeypatch
+):
+    def query(_cluster, _tls, relays, *_):
+        seen = observation.members
+        return {
+            url: seen[url] if url in relays else ObservedMember() for url in seen
+        }, observation.status
+
+    monkeypatch.setattr(drift, "query_members", query)
+    (report,) = drift.DriftObserver([cluster(3)], from_export({"deployment": state})).reports()
+    assert [row.observed.healthy for row in report.rows] == [True] * 3
+
+
 def test_a_node_that_hangs_does_not_delay_a_preview(
     node_answers: dict[str, Any], state: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:

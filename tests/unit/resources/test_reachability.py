@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 import pytest
 
 from etcd_component.resources import reachability
+from etcd_component.status import relay
 from tests.unit.exported import record_of, state_after
 from tests.unit.preview.test_changes import with_all
 from tests.unit.recording import cluster, recorded
@@ -31,6 +32,9 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> Answers:
             return _Socket()
 
         monkeypatch.setattr(socket, "create_connection", connect)
+        monkeypatch.setattr(
+            relay, "dial", lambda _, host, port, limit: connect((host, port), limit)
+        )
 
     return set_up
 
@@ -65,3 +69,10 @@ def test_a_preview_asks_at_the_port_that_members_have_now() -> None:
         record_of(state_after(recorded(cluster(2)))), with_all(cluster(3), client_port=2389)
     )
     assert [each.client_port for each in asked.instances] == [2379, 2379, 2389]
+
+
+@pytest.mark.parametrize("error", [REFUSES, SILENT])
+def test_a_member_behind_a_firewall_is_not_reported(answers, monkeypatch, error):
+    answers({"10.10.10.11": error})
+    monkeypatch.setattr(relay, "dial", lambda *_: _Socket())
+    assert reachability.silent(cluster(3)) == {}

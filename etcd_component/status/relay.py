@@ -1,0 +1,50 @@
+"""Connections to a member through a node, for client ports that are closed to this machine.
+
+A script of the agent is sent along and copies the bytes, so the installed agent does not matter.
+TLS runs from here to etcd: the script sees neither the client's key nor a password.
+"""
+
+import socket
+import subprocess
+from typing import Final
+
+from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.remote_agent import command_line
+from etcd_component.ssh import client
+from etcd_component.ssh.client import SshClient
+
+_LOGIN_SECONDS: Final = 7
+_MARK: Final = "[etcd-node relay]"
+_MAX_LINES, _MAX_LINE = 1000, 4096
+"""Limits of what the login's start files may print before the script runs."""
+
+
+def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket:
+    """A TCP connection that the node opens within `seconds`. Raises Unreachable, OSError."""
+    command, script = command_line.script("relay", [_MARK, host, str(port), str(seconds)])
+    local, remote = socket.socketpair()
+    with remote:
+        # `ssh` ends when the connection is closed.
+        process = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+    try:
+        local.settimeout(_LOGIN_SECONDS + seconds)
+        local.sendall(script)
+        _await_connection(local)
+    except (OSError, Unreachable):
+        local.close()
+        client.end(process)
+        raise
+    return local
+
+
+def _await_connection(local: socket.socket) -> None:
+    # Without a buffer, which could swallow the first bytes of the connection.
+    with local.makefile("rb", buffering=0) as output:
+        for _ in range(_MAX_LINES):
+            line = output.readline(_MAX_LINE).decode(errors="replace")
+            _, mark, problem = line.partition(_MARK)
+            if problem.strip():
+                raise Unreachable(problem.strip())
+            if mark:
+                return
+    raise Unreachable("no connection through its node")
