@@ -31,6 +31,7 @@ _MARK_LOST = Remedy(
 _RESTORE = Remedy(
     "if they are gone for good, restore the data of a survivor ({restore})",
     restore=Edit("etcd_restore", Change.RAISE),
+    up=UP,
 )
 _DEFRAG = Remedy("run {defrag}", defrag=remedy.DEFRAG)
 _RAISE_QUOTA = Remedy(
@@ -66,7 +67,9 @@ _ADOPT = Remedy(
     inspect=Command("etcd-cluster inspect"),
 )
 _SET_CLOCK = Manual(Action.SET_CLOCK, "synchronise both clocks with chrony or systemd-timesyncd")
-_FINISH_WITH_ROOM = Remedy("under NOSPACE raise {etcd_quota}, and run {up}", up=UP)
+_FINISH_WITH_ROOM = Remedy(
+    "under NOSPACE raise {quota}, and run {up}", quota=Edit("etcd_quota", Change.RAISE), up=UP
+)
 _REMOVE_LATER = Remedy(
     "{undo}, run {up}, and then repeat it",
     undo=Manual(Action.UNDO_EDIT, "undo the edit that removes them"),
@@ -74,6 +77,8 @@ _REMOVE_LATER = Remedy(
 )
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
+_NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE)
+"""They may start a member, which becomes ready only once it has connected to its peers."""
 _HALF_DONE_OR_BEGINNING = (Stage.PRESENT, Stage.BEGINNING)
 
 _TROUBLES = (
@@ -102,6 +107,36 @@ _TROUBLES = (
         Outcome.REFUSE,
         "the members belong to a stack whose state is lost",
         (_ADOPT,),
+    ),
+    # These are causes of a lost quorum or voter, so they come before the rows about those.
+    Row(
+        "peer-port-is-closed",
+        (Trouble.PEER_PORT_CLOSED,),
+        (),
+        Outcome.REFUSE,
+        "a peer port is closed",
+        (remedy.by_hand(Action.OPEN_PORT, "open the peer port between all members"),),
+        not_advised=(*_NEED_PEERS, Op.RAISE_QUOTA, Op.RESTORE, Op.MOVE),
+    ),
+    Row(
+        "member-is-cut-off",
+        (Trouble.CUT_OFF,),
+        (),
+        Outcome.REFUSE,
+        "a member is cut off from its peers",
+        (remedy.by_hand(Action.MEND_NETWORK, "repair the network between the members"),),
+        unless=(Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.RAISE_QUOTA),
+        not_advised=_NEED_PEERS,
+    ),
+    Row(
+        "disk-is-slow",
+        (Trouble.SLOW_DISK,),
+        (),
+        Outcome.REFUSE,
+        "the data disk of a member is too slow",
+        (remedy.by_hand(Action.SPEED_UP_DISK, "take other load off that disk, or replace it"),),
+        unless=(Op.RESTORE, Op.REMOVE_LOST, Op.RAISE_QUOTA),
+        not_advised=(Op.RESTART, Op.GROW),
     ),
     Row(
         "quorum-is-lost",
@@ -242,7 +277,11 @@ _UNDER_WAY = (
                 "{repeat}, with {etcd_lost:true} meanwhile if its machine cannot be reached",
                 repeat=_REPEAT,
             ),
-            Remedy("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
+            Remedy(
+                "to give it up, delete {restore}",
+                restore=Edit("etcd_restore", Change.DELETE),
+                up=UP,
+            ),
         ),
     ),
     # Deletions come last in an update, and log in with the password that the state has.
@@ -395,7 +434,13 @@ _UNDER_WAY = (
         (Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY),
         Outcome.FINISH_FIRST,
         "the migration from release 0.1 is not finished",
-        (Remedy("restore the {inventory}, run {up}, then repeat this edit", up=UP),),
+        (
+            Remedy(
+                "{undo}, run {up}, then repeat this edit",
+                undo=Manual(Action.UNDO_EDIT, Text("restore the {inventory}")),
+                up=UP,
+            ),
+        ),
     ),
     Row(
         "edit-during-hand-back",
@@ -465,7 +510,11 @@ _IN_ONE_UPDATE = (
         stages=(Stage.SAME_UPDATE,),
         clause=Text("in the update that changes {etcd_peer_port}"),
         ways=(
-            Remedy("run {up} with the new addresses alone, then change {etcd_peer_port}", up=UP),
+            Remedy(
+                "run {up} with the new addresses alone, then change {port}",
+                port=Edit("etcd_peer_port", Change.REVERT),
+                up=UP,
+            ),
         ),
     ),
     Row(

@@ -138,9 +138,13 @@ SEEN_BY_STATUS = {
     *quorum_troubles(3, 1),
     Trouble.NOSPACE_HISTORY,
     Trouble.DISK_FULL,
+    Trouble.SLOW_DISK,
+    Trouble.CUT_OFF,
+    Trouble.PEER_PORT_CLOSED,
 }
 ADVISED = {
     Op.DEFRAG: DEFRAG,
+    Op.REPAIR: Edit("etcd_repair", Change.RAISE),
     Op.RAISE_QUOTA: Edit("etcd_quota", Change.RAISE),
     Op.REMOVE_LOST: Edit("etcd_lost", True),
     Op.REVERT: Edit("etcd_restore", Change.DELETE),
@@ -158,7 +162,7 @@ def test_the_status_withholds_advice_that_would_fail(cell):
 
 
 def test_each_trouble_has_a_cell_and_so_a_check_that_observes_it():
-    assert {each for cell in REFUSED for each in cell.row.when} >= {*Trouble}
+    assert {each for cell in REFUSED + NOT_ADVISED for each in cell.row.when} >= {*Trouble}
 
 
 def test_a_search_for_a_name_finds_one_row_and_the_manual():

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.remedy import Action, Manual, steps
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, steps
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     INTERRUPTIBLE,
@@ -15,6 +15,7 @@ from etcd_component.shared.operations.operations import (
     quorum_troubles,
 )
 from etcd_component.shared.operations.row import Outcome
+from etcd_component.shared.operations.table_rows import ROWS
 
 AWAY = quorum_troubles(3, 1)
 NOSPACE = frozenset({Trouble.NOSPACE_HISTORY, Trouble.NOSPACE_LIVE})
@@ -26,6 +27,12 @@ AXES = (
 )
 TROUBLES = [frozenset().union(*each) for each in itertools.product(*AXES)]
 """All that can ail a cluster at once."""
+CAUSES = {
+    Action.OPEN_PORT: {Trouble.PEER_PORT_CLOSED},
+    Action.MEND_NETWORK: {Trouble.CUT_OFF},
+    Action.SPEED_UP_DISK: {Trouble.SLOW_DISK},
+}
+TROUBLES += [frozenset().union(*each) for each in itertools.product(CAUSES.values(), *AXES[:2])]
 HALF_DONE = {
     "nothing": Situation(),
     **{each.value: Situation(frozenset({each})) for each in INTERRUPTIBLE},
@@ -37,6 +44,7 @@ HALF_DONE = {
     ),
 }
 CURED_BY = {
+    **CAUSES,
     Action.START_MACHINE: AWAY,
     Action.FREE_DISK: {Trouble.DISK_FULL},
     Action.SET_CLOCK: {Trouble.WRONG_CLOCK},
@@ -60,6 +68,8 @@ def after(situation, way):
     gives_up = any("destroy" in getattr(step, "line", "") for step in others)
     if operation in ENDING or gives_up:
         return Situation(troubles=situation.troubles)
+    if operation is Operation.RAISE_QUOTA and situation.troubles.isdisjoint(cured):
+        return Situation(troubles=situation.troubles)  # Its update finishes what is under way.
     return replace(situation, troubles=situation.troubles - cured)
 
 
@@ -153,3 +163,10 @@ def test_troubles_of_the_quorum_include_the_lesser_ones(voters, healthy, worst):
 @pytest.mark.parametrize("cure", [Operation.REPAIR, Operation.REJOIN, Operation.DEFRAG])
 def test_one_full_disk_does_not_hold_back_the_cure_of_other_members(cure):
     assert not table.decide(Situation(troubles=frozenset({Trouble.DISK_FULL})), cure).is_refused
+
+
+def test_a_way_has_its_edit_and_its_update_as_steps():
+    for way in {way for row in ROWS for way in row.ways}:
+        if way.steps == (UP,):
+            assert way == "run `pulumi up` to finish it"
+        assert not isinstance(way.steps[-1], Edit), way
