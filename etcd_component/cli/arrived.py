@@ -1,13 +1,12 @@
 """The command `arrived`: whether Patroni has moved to a stack's cluster. It changes nothing."""
 
 import re
-import sys
 import time
 from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.advice.text import render
-from etcd_component.cli import inspect_flags
+from etcd_component.cli import inspect_flags, terminal
 from etcd_component.cli.arrived_report import Question, report
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
@@ -52,10 +51,10 @@ def run(  # noqa: PLR0913 - one for each flag
         lines, has_arrived = report(before, after, question)
         text = "\n".join(render(line, new.terms) for line in lines)
         if has_arrived or time.monotonic() >= deadline:
-            print(text)
+            terminal.show(text)
             return 0 if has_arrived else 1
         if text != shown:
-            print(f"{text} Waiting.\n", file=sys.stderr)
+            terminal.say(f"{text} Waiting.\n")
         shown = text
         time.sleep(_PAUSE_SECONDS)
 

@@ -7,7 +7,6 @@ the cluster and its state. The agent of this package is sent along with each com
 import json
 import shutil
 import subprocess
-import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -16,6 +15,7 @@ from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, either, render
+from etcd_component.cli import terminal
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.stack import Stack, checked
@@ -31,6 +31,7 @@ from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.io.printable import printable
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -58,7 +59,7 @@ def show(
         for voter in (chosen.voters if _on_nodes(arguments) else [None])
     ]
     results = for_each(lambda place: _read(*place, access), places)
-    print(*(text for _, text in results), sep="\n")
+    terminal.show(*(text for _, text in results))
     return 0 if all(was_read for was_read, _ in results) else 1
 
 
@@ -67,7 +68,8 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
     errors = []
     for chosen in _with_backups(Stack(stack, **flags), cluster):
         try:
-            print(_on_a_voter(chosen, ["backup"]).rstrip(), flush=True)
+            for line in _on_a_voter(chosen, ["backup"]).rstrip().split("\n"):
+                terminal.verbatim(printable(line))
         except ReportedError as error:
             errors.append(str(error))
     if errors:
@@ -99,13 +101,13 @@ def verify(
                 " another place add a target to {etcd_backup}",
                 name=chosen.name,
             )
-            print(render(note, chosen.terms))
+            terminal.show(render(note, chosen.terms))
         owner = source.owner(chosen.name)
         own = owner and stack_id(chosen, owner)
         for name, arguments in off_site.items():
             try:
                 target = Target(name, chosen.name, open_off_site(access.from_here(arguments)), own)
-                print(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})", flush=True)
+                terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
             except (StoreError, ReportedError, OSError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
                 errors.append(f"{chosen.name}: target {name}: {error}{advice}")
@@ -135,7 +137,7 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
         )
     for name, key in keys.items():
         if key:
-            print(f"# backups of {name}; public key: {key.recipient}\n{key.identity}")
+            terminal.show(f"# backups of {name}; public key: {key.recipient}\n{key.identity}")
 
 
 def _key(cluster: Cluster) -> AgeKey | None:
@@ -170,7 +172,7 @@ def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Clus
 
 def _warn_of_flags(access: S3Access, clusters: list[Cluster]) -> None:
     for warning in access.warnings([each for one in clusters for each in _targets(one).values()]):
-        print(f"warning: {warning}", file=sys.stderr)
+        terminal.say(f"warning: {warning}")
 
 
 def _on_nodes(arguments: Mapping[str, object]) -> bool:
@@ -289,7 +291,7 @@ def _decrypt(
         input=key.identity if key else None,
         stdout=target,
         stderr=subprocess.PIPE,
-        text=True,
+        errors="replace",
         check=False,
     )
     if done.returncode != 0:

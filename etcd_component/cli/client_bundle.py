@@ -4,7 +4,7 @@ from pathlib import Path
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.cli import atomic_write, outputs
+from etcd_component.cli import atomic_write, outputs, terminal
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.suggestions import hint
@@ -27,7 +27,7 @@ def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | N
     except OSError as error:
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
     result = f"wrote {', '.join(changed)}" if changed else "all files are up to date"
-    print(f"{name}: {result} ({directory})")
+    terminal.show(f"{name}: {result} ({directory})")
 
 
 def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:

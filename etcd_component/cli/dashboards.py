@@ -17,7 +17,7 @@ from urllib.error import HTTPError, URLError
 from urllib.parse import urlsplit
 from urllib.request import getproxies
 
-from etcd_component.cli import vmui
+from etcd_component.cli import terminal, vmui
 from etcd_component.cli.vmui_files import vmui_files
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import Login, client
@@ -51,7 +51,7 @@ def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]
     with listen(vmui_files(), monitor, port, inner) as web, forwarded(monitor, inner, stack) as ssh:
         threading.Thread(target=web.serve_forever, daemon=True).start()
         try:
-            print(instructions(monitor, stack, web.server_port, getproxies()), flush=True)
+            terminal.show(instructions(monitor, stack, web.server_port, getproxies()))
             yield web.server_port, ssh
         finally:
             web.shutdown()

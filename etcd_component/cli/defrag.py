@@ -12,11 +12,11 @@ from typing import Any
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
+from etcd_component.cli import terminal
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Login
-from etcd_component.model.text import printable
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -55,10 +55,6 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
         raise ReportedError(join("\n", errors))
 
 
-def _say(text: str) -> None:
-    print(printable(text), flush=True)
-
-
 @dataclass(frozen=True)
 class _Survey:
     """The members of a cluster at one moment."""
@@ -95,7 +91,7 @@ class _Sweep:
         first = survey = self._survey()
         options = ["--by-restart"] if needs_restarts(self._cluster.client_kinds) else []
         if compact:
-            _say(_WATCHERS)
+            terminal.show(_WATCHERS)
             options += ["--compact-to", str(max(each.revision for each in first.members))]
         done: list[int] = []
         while member := decide.next_member(survey.members, done):
@@ -105,11 +101,11 @@ class _Sweep:
         before = {each.id: each.size for each in first.members}
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
-        _say(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
+        terminal.show(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
         if self._has_seen_alarm or any(decide.is_tight(each) for each in after):
             self._disarm(survey)
         if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
-            _say("the alarm NOSPACE is not raised")
+            terminal.show("the alarm NOSPACE is not raised")
 
     def _survey(self) -> _Survey:
         """Raises ReportedError if no node answers, or if the quorum needs all that do."""
@@ -154,7 +150,7 @@ class _Sweep:
         declared = survey.declared.get(member.id)
         if member.error:
             role = "voter" if member.is_voter else "learner"
-            _say(f"{progress} the {role} {member.name} is left out: {member.error}")
+            terminal.show(f"{progress} the {role} {member.name} is left out: {member.error}")
             return None
         if declared is None:
             self.errors.append(
@@ -163,19 +159,23 @@ class _Sweep:
             )
             return None
         usage = decide.described_usage(member)
-        _say(f"{progress} {usage}; {described_size(member.free)} of its file are free")
+        terminal.show(f"{progress} {usage}; {described_size(member.free)} of its file are free")
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
-            _say(f"{member.name} is the only voter: all requests wait until it is defragmented")
+            terminal.show(
+                f"{member.name} is the only voter: all requests wait until it is defragmented"
+            )
         try:
             output = self._call(declared, "defrag", _WORK_SECONDS, options)
             found = document_in(output, "space")
         except InspectionError as error:
-            _say(f"{member.name}: not defragmented")
+            terminal.show(f"{member.name}: not defragmented")
             self._refuse_if_handed_back(declared)
             self.errors.append(f"{member.name}: {error}")
             return None
         except KeyboardInterrupt:
-            _say(f"stopped, but {member.name} may still be defragmented. Run this again to finish")
+            terminal.show(
+                f"stopped, but {member.name} may still be defragmented. Run this again to finish"
+            )
             raise
         self._show(output)
         return self._read_survey(found, declared)
@@ -233,4 +233,4 @@ class _Sweep:
     def _show(output: str) -> None:
         for line in results.messages(output):
             if not line.startswith('{"space"'):
-                _say(line)
+                terminal.show(line)

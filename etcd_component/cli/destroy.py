@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from etcd_component.advice.text import Text, either
-from etcd_component.cli import relogin
-from etcd_component.cli.project import pulumi, say
+from etcd_component.cli import relogin, terminal
+from etcd_component.cli.project import pulumi
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -34,7 +34,7 @@ def removal(stack: str) -> None:
     """Print what a destroy removes. Raises ReportedError."""
     exported = backend.export_state(stack, secrets=False)
     for line in (*leaving(from_export(exported)), *_others(exported)):
-        print(line)
+        terminal.show(line)
 
 
 def _others(exported: Mapping[str, Any]) -> list[str]:
@@ -61,18 +61,20 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
     if migration.pending(previous):
         _refuse_during_migration(stack)
-    say(*leaving(previous, handed_back=hand_backs.observed(previous)), *others)
+    terminal.say(*leaving(previous, handed_back=hand_backs.observed(previous)), *others)
     if others and not everything:
-        say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
+        terminal.say(
+            "To keep them, delete the cluster from the program and run `pulumi up` instead."
+        )
         _confirm("Destroy them, too?", "--all")
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
         _confirm(f"Destroy the stack {stack}?", "--yes")
     uninstalls = editing.uninstalls(exported["deployment"])
     failed = unreachable(uninstalls, partial(_relogin, stack))
     if failed:
-        say("Login failed on these machines, so nothing can be uninstalled there now:")
-        say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
-        say(
+        terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
+        terminal.say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
+        terminal.say(
             "If the SSH user, key, port or bastion has changed, correct the stack file, or run"
             f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key. If a machine has a new"
             " address, run `pulumi up` with that address. Then repeat this."
@@ -81,7 +83,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
     if texts := warnings(dependents.harmed(previous, reachable)):
-        say(*(f"warning: {text}." for text in texts))
+        terminal.say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     # A node that keeps its guard refuses the uninstall, so both are skipped.
@@ -92,11 +94,15 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         if failed:
             editing.skip_uninstalls(stack, ())
     if status == 0 and failed:
-        say("", "Everything else was destroyed. When these machines are back, run there as root:")
-        say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
+        terminal.say(
+            "", "Everything else was destroyed. When these machines are back, run there as root:"
+        )
+        terminal.say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
     if status == 0 and (lines := [*_unrecorded_claims(previous)]):
-        say("", "An interrupted update may have left `etcd-node` here. If so, run there as root:")
-        say(*lines)
+        terminal.say(
+            "", "An interrupted update may have left `etcd-node` here. If so, run there as root:"
+        )
+        terminal.say(*lines)
     return status
 
 
@@ -115,7 +121,7 @@ def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
 
 def _confirm(question: str, flag: str) -> None:
     if sys.stdin.isatty():
-        print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
+        terminal.say(f"{question} [y/N] ", end="")
         if sys.stdin.readline().strip().lower() in {"y", "yes"}:
             return
     raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
@@ -139,7 +145,7 @@ def unreachable(
 def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
     if replaced := relogin.replace_failed(stack, failed):
         hosts = ", ".join(sorted({login.host for login in replaced}))
-        say(
+        terminal.say(
             Text(
                 "The SSH login in the state no longer works on {hosts}; the {inventory}'s replaces"
                 " it.",

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from etcd_component.cli import atomic_write, outputs
-from etcd_component.cli.project import require_cluster, say
+from etcd_component.cli import atomic_write, outputs, terminal
+from etcd_component.cli.project import require_cluster
 from etcd_component.model.errors import ReportedError
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, etcdctl_variables, shell_lines
 
@@ -25,11 +25,11 @@ def run(stack: str, cluster: str | None) -> None:
         del variables[PASSWORD]
         which = f" --cluster {cluster}" if cluster else ""
         setup = os.environ.get("ETCD_SHELL_SETUP", "")
-        say(
+        terminal.say(
             "etcdctl: the password is not printed to a terminal. To set all variables, run:"
             f' {setup and f"{setup}; "}eval "$(etcd-cluster etcdctl {stack}{which})"'
         )
-    print(shell_lines(variables), end="")
+    terminal.verbatim(shell_lines(variables), end="")
 
 
 def variables_of(values: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:

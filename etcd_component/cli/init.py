@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import yaml
 
-from etcd_component.cli import installation
+from etcd_component.cli import installation, terminal
 from etcd_component.cli.stack import AGENT, checked, inventory_of
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import tested_versions
@@ -76,18 +76,25 @@ def run(
         stack_file: yaml.safe_dump({"config": config}, sort_keys=False),
     }
     _write(folder, files)
-    print(f"Wrote {', '.join(files)}.")
+    terminal.show(f"Wrote {', '.join(files)}.")
     if not nodes:
-        print(f"Write your machines' addresses into {'__main__.py' if typed else stack_file}.")
+        terminal.show(
+            f"Write your machines' addresses into {'__main__.py' if typed else stack_file}."
+        )
     steps = (
         f"cd {shlex.quote(str(folder))}",
         "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
         f"pulumi stack init {stack}",
         "etcd-cluster up",
     )
-    print("Choose where the state is kept, such as with `pulumi login --local`, and export")
-    print("PULUMI_CONFIG_PASSPHRASE_FILE with the path of a file that has a new passphrase.")
-    print("With the machines' host keys in ~/.ssh/known_hosts, run:\n", *steps, sep="\n  ")
+    terminal.show("Choose where the state is kept, such as with `pulumi login --local`, and export")
+    terminal.show(
+        "PULUMI_CONFIG_PASSPHRASE_FILE with the path of a file that has a new passphrase."
+    )
+    terminal.show(
+        "With the machines' host keys in ~/.ssh/known_hosts, run:\n",
+        *(f"  {step}" for step in steps),
+    )
 
 
 def _typed(nodes: Sequence[str], user: str | None, key: str | None) -> str:

@@ -1,6 +1,5 @@
 """The command `inspect`: prints the inventory of running clusters. It needs no stack."""
 
-import sys
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -8,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.cli import inspect_flags, inspect_steps, inspect_text
+from etcd_component.cli import inspect_flags, inspect_steps, inspect_text, terminal
 from etcd_component.cli.inspect_beside import Proposal, is_beyond_adoption, propose, uses_v2
 from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
@@ -52,20 +51,20 @@ def run(
     if new_cluster or any(is_beyond_adoption(each) or each.is_on("enable-v2") for each in running):
         proposals = _proposals(answers, password, always=new_cluster)
     inventory, findings = report(answers, login, proposals)
-    print(inventory, end="", flush=True)
+    terminal.verbatim(inventory, end="")
     if findings:
-        print(f"\nWhat stands in the way of an adoption:\n{findings}", end="", file=sys.stderr)
+        terminal.say(f"\nWhat stands in the way of an adoption:\n{findings}", end="")
     else:
-        print("\nNothing stands in the way of an adoption.", file=sys.stderr)
+        terminal.say("\nNothing stands in the way of an adoption.")
     members = ((answer.node.address, found) for answer in answers for found in answer.running)
     for warning in dependents.warnings(members):
-        print(f"warning: {warning}.", file=sys.stderr)
+        terminal.say(f"warning: {warning}.")
     if proposals:
         ours = sorted({found.installed.cluster for found in running if found.installed})
         steps = inspect_steps.steps(proposals, ours, has_login=bool(password))
-        print(f"\n{steps}", end="", file=sys.stderr)
+        terminal.say(f"\n{steps}", end="")
     elif new_cluster:
-        print("No new cluster is proposed: no etcd of another tool was found.", file=sys.stderr)
+        terminal.say("No new cluster is proposed: no etcd of another tool was found.")
     return 1 if findings or proposals else 0
 
 

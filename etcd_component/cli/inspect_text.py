@@ -12,6 +12,7 @@ from etcd_component.cli.inspect_steps import gaps
 from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import Description
 from etcd_component.shared.adoption.found import OURS, Found
+from etcd_component.shared.io.printable import printable
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by a stack of this project"}
 
@@ -98,4 +99,4 @@ def _dump(value: Any, *, flow: bool | None = False) -> str:
 
 
 def _commented(text: str) -> str:
-    return "".join(f"# {line}\n" for line in text.splitlines())
+    return "".join(f"# {printable(line)}\n" for line in text.splitlines())

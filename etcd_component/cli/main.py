@@ -8,6 +8,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_stack
+from etcd_component.cli.terminal import say
 from etcd_component.model.errors import InvalidInventory, ReportedError
 
 
@@ -32,7 +33,7 @@ def main() -> int:
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:
-        print(f"{name}: {_worded(error, arguments.get('stack'))}", file=sys.stderr)
+        say(f"{name}: {_worded(error, arguments.get('stack'))}")
         return int(failure)
 
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from etcd_component.cli import atomic_write
+from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.recover import recover
 from etcd_component.model import deprecated, resource_types
 from etcd_component.model.errors import ReportedError
@@ -23,12 +23,16 @@ def run(stack: str, *, new_outputs: bool) -> None:
         state = backend.export_state(stack, any_format=True)
         state["deployment"] = release_0_1.converted(state["deployment"])
         formats.require_known(state["deployment"])
-        print(f"saved the former state, with its secrets encrypted, in {_save(stack, encrypted)}")
+        terminal.show(
+            f"saved the former state, with its secrets encrypted, in {_save(stack, encrypted)}"
+        )
         backend.import_state(stack, state)
-        print("converted the state; no node was contacted. Next, without an edit: pulumi up")
+        terminal.show(
+            "converted the state; no node was contacted. Next, without an edit: pulumi up"
+        )
     else:
         formats.require_known(encrypted["deployment"])
-        print(f"the stack {stack} has no state of release 0.1; nothing to convert")
+        terminal.show(f"the stack {stack} has no state of release 0.1; nothing to convert")
     if new_outputs:
         _use_new_outputs(stack)
 
@@ -53,4 +57,4 @@ def _use_new_outputs(stack: str) -> None:
     clusters = (each for each in resources if each["type"] == resource_types.CLUSTER)
     if [each for each in clusters if (each.get("outputs") or {}).pop(deprecated.SHAPE, None)]:
         backend.import_state(stack, state)
-    print("after the next update, each output of clusters is a map by their names")
+    terminal.show("after the next update, each output of clusters is a map by their names")

@@ -4,7 +4,7 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
-from etcd_component.cli import atomic_write, outputs
+from etcd_component.cli import atomic_write, outputs, terminal
 from etcd_component.cli.stack import checked
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
@@ -46,7 +46,7 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
     lists = {"wrote": written, "removed": removed}
     results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
-    print(f"{results or 'all files are up to date'} ({directory})")
+    terminal.show(f"{results or 'all files are up to date'} ({directory})")
 
 
 def _previous_files(directory: Path, stack: str) -> list[str]:

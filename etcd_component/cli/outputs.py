@@ -4,7 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from etcd_component.cli.project import say
+from etcd_component.cli import terminal
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
@@ -27,10 +27,10 @@ def run(stack: str, *, show_secrets: bool) -> None:
         if show_secrets:
             raise
         exported, values = backend.export_state(stack, secrets=False), {}
-        say(f"outputs: only those that the program exports; {error}")
+        terminal.say(f"outputs: only those that the program exports; {error}")
     values |= exports(exported)
     shown = revealed(values) if show_secrets else replace_secrets(values, lambda _: "[secret]")
-    print(json.dumps(shown, indent=2, sort_keys=True))
+    terminal.verbatim(json.dumps(shown, indent=2, sort_keys=True))
 
 
 def of_stack(stack: str) -> dict[str, Any]:

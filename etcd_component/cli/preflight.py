@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.text import render
-from etcd_component.cli.project import say
+from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
@@ -46,14 +46,14 @@ def run(stack: str, **flags: Any) -> int:
     checks = [(cluster, instance) for cluster in clusters for instance in cluster.present]
     results = for_each(lambda check: _check(source, *check), checks)
     for (_, instance), (_, message) in zip(checks, results, strict=True):
-        print(f"{instance.name} ({instance.node.address}): {message}")
+        terminal.show(f"{instance.name} ({instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
 
 
 def _review(previous: StackRecord, configuration: Configuration) -> None:
     """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
     for warning in configuration.warnings:
-        say(f"warning: {warning}")
+        terminal.say(f"warning: {warning}")
     clusters = configuration.clusters
     errors = previous.available and (
         refused_edits.overriding(previous, clusters)

@@ -4,7 +4,6 @@ import contextlib
 import os
 import signal
 import subprocess
-import sys
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -13,11 +12,6 @@ import yaml
 
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
-
-
-def say(*lines: str) -> None:
-    """Print to standard error, because standard output may be evaluated."""
-    print(*lines, sep="\n", file=sys.stderr)
 
 
 def file() -> Path | None:

@@ -9,7 +9,7 @@ from datetime import datetime
 from pathlib import Path
 
 from etcd_component.cli import project
-from etcd_component.cli.project import say
+from etcd_component.cli.terminal import say
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection
 from functools import cache
 from typing import Any
 
+from etcd_component.cli import terminal
 from etcd_component.cli.recover import recover
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
@@ -37,9 +38,9 @@ def run(stack: str, **flags: Any) -> None:
     commands, unknown = editing.rewrite_logins(deployment, current)
     if commands:
         backend.import_state(stack, source.exported)
-    print(f"updated the login of {commands} commands in the state")
+    terminal.show(f"updated the login of {commands} commands in the state")
     for host in unknown:
-        print(
+        terminal.show(
             f"{host} is not in the inventory, and no login of the other hosts works there. If it"
             " has one of its own, add its line again, then repeat this"
         )

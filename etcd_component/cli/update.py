@@ -6,8 +6,9 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from etcd_component.cli.project import pulumi, say
+from etcd_component.cli.project import pulumi
 from etcd_component.cli.recover import recover
+from etcd_component.cli.terminal import say
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export

@@ -15,7 +15,7 @@ from http.client import HTTPException
 from pathlib import Path
 from urllib.request import urlopen
 
-from etcd_component.cli.project import say
+from etcd_component.cli.terminal import say
 from etcd_component.model.errors import ReportedError
 
 _MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"

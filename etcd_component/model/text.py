@@ -52,8 +52,3 @@ def pasted_file(text: str) -> str:
 def trimmed(text: str) -> str:
     """The text without spaces and invisible characters at its ends."""
     return text.strip().strip(_INVISIBLE).strip()
-
-
-def printable(line: str) -> str:
-    """The line with `?` for control characters: text from a node must not control the terminal."""
-    return re.sub(r"[\x00-\x1f\x7f-\x9f]", "?", line)

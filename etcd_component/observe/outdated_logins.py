@@ -56,7 +56,7 @@ def _refusal(
     flags = either("", " with --ssh-user or --ssh-key")
     return Text(
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
-        " deleted:\n{failed}\nFix: {fix}",
+        " deleted:\n{failed}\nThe state needs today's login. Fix: {fix}",
         failed=join("\n", lines),
         fix=Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP),
     )

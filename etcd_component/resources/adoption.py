@@ -8,7 +8,7 @@ from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
 from etcd_component.plan import adoption as adoptions
-from etcd_component.resources import ordering, sdk
+from etcd_component.resources import display, ordering, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.shared.operations.operations import Operation
@@ -26,7 +26,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     has_begun = previous.adoption.has_begun
     may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not has_begun)
     if cluster.settings.adoption is None and not may_lack_review:
-        raise pulumi.RunError(
+        raise display.run_error(
             f"cluster {cluster.name} lacks what its adoption finds on the nodes. Fix: register what"
             " `Review(plan).plan` has"
         )
@@ -99,5 +99,5 @@ def finish(
         if cluster.settings.keeps_certificates:
             text += " Members can join and renew their certificates only after a CA rotation."
         shown = render(text, cluster.terms)
-        pulumi.Output.all(*(each.stdout for each in told)).apply(lambda _: pulumi.info(shown))
+        pulumi.Output.all(*(each.stdout for each in told)).apply(lambda _: display.info(shown))
     return [finished, *told]

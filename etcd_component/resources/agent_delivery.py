@@ -12,7 +12,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
-from etcd_component.resources import ordering, run, sdk
+from etcd_component.resources import display, ordering, run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.steering import Scripts
 from etcd_component.state.records.machine import Claim
@@ -107,7 +107,7 @@ def _pack() -> str:
     try:
         path = "agent" if sdk.is_mocked() else agent_file.put()
     except OSError as error:
-        raise pulumi.RunError(
+        raise display.run_error(
             f"the agent cannot be packed: {error.filename or 'its file'}: {error.strerror}"
         ) from error
     # The engine of an inline program may have another working directory.

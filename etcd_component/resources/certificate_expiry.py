@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pulumi
 
+from etcd_component.resources import display
 from etcd_component.status.member_findings import EXPIRY_DAYS
 
 _SOON = timedelta(days=EXPIRY_DAYS)
@@ -41,4 +42,4 @@ def _warn(subject: str, end: datetime, fix: str) -> None:
         return
     date = f"{end:%Y-%m-%d}"
     when = f"expired on {date}" if left < timedelta() else f"expires on {date}, in {left.days} days"
-    pulumi.warn(f"{subject} {when}, and this update does not renew it. Fix: {fix}")
+    display.warn(f"{subject} {when}, and this update does not renew it. Fix: {fix}")

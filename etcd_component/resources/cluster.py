@@ -18,7 +18,7 @@ from etcd_component.inventory.arguments.open_values import left_open
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.resources import departures, inputs, machines, placement, run, sdk
+from etcd_component.resources import departures, display, inputs, machines, placement, run, sdk
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
@@ -134,7 +134,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
     watched: _Always[pulumi.Output[MonitoredCluster]] = deprecated.attribute("watched", "monitored")
     _is_former_call = False
 
-    @deprecated.cluster_call(pulumi.warn)
+    @deprecated.cluster_call(display.warn)
     def __init__(
         self,
         name: str,

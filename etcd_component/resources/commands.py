@@ -15,7 +15,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import placeholders, run, sdk, steering
+from etcd_component.resources import display, placeholders, run, sdk, steering
 from etcd_component.resources.steering import Scripts, Steering
 from etcd_component.ssh import Login
 
@@ -140,7 +140,7 @@ class Machine:
             if not proves(stdout or ""):
                 where = f"{self.login.user}@{self.login.host}"
                 error = no_proof(name, where, (stdout or "") if shown else None)
-                raise pulumi.RunError(render(error, self.terms))
+                raise display.run_error(render(error, self.terms))
 
         if deferred:
             # Only its outputs show whether it was due to run: `--target` may have left it out.
@@ -236,7 +236,7 @@ def _host_key(login: Login) -> pulumi.Input[Any]:
         return login.host_key
     if pulumi.runtime.is_dry_run():
         return pulumi.Output.from_input(pulumi.UNKNOWN)
-    raise pulumi.RunError(
+    raise display.run_error(
         f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
     )
 

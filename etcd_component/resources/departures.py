@@ -7,7 +7,7 @@ import pulumi
 
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.plan import revocations
-from etcd_component.resources import ordering
+from etcd_component.resources import display, ordering
 from etcd_component.resources.run import Run
 
 
@@ -32,7 +32,7 @@ def only_after(run: Run, cluster: Cluster, steps: Sequence[pulumi.Resource]) -> 
     def check(failed: Sequence[pulumi.Resource]) -> None:
         # Asked again now, when the program has registered its other clusters.
         if failed and deletes():
-            raise pulumi.RunError(
+            raise display.run_error(
                 f"the update of cluster {cluster.name} is not finished, so no member leaves and"
                 " nothing is deleted. Fix: correct the errors above and run `pulumi up` for the"
                 " whole stack"

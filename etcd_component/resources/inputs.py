@@ -15,8 +15,9 @@ from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.replacements import RefusedReplacement
-from etcd_component.resources import sdk
+from etcd_component.resources import display, sdk
 from etcd_component.resources.args_mapping import PASSPHRASE, as_mapping
+from etcd_component.shared.io.printable import printable_message
 
 _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
@@ -51,14 +52,14 @@ class Inputs:
             found = await self._resolve(found, place)
             if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
                 # As for a misspelt output of another stack. The default may be no encryption.
-                raise pulumi.RunError(
+                raise display.run_error(
                     f"{place or 'args'} is an output without a value; no changes were made. Fix:"
                     " pass an output that has one, or omit the argument to get its default"
                 )
             if await value.is_secret():
                 self._note_secret(found)
                 if isinstance(found, str) and not _CREDENTIAL.match(place):
-                    pulumi.warn(
+                    display.warn(
                         f"{place} is a secret, but previews and the state may show it in plain"
                         " text. To accept that, pass it through `unsecret`"
                     )
@@ -69,7 +70,7 @@ class Inputs:
             places = {key: f"{place}.{key}".lstrip(".") for key in value}
             if places.get("passphrase") == PASSPHRASE and value["passphrase"] is None:
                 del places["passphrase"]
-                pulumi.warn(
+                display.warn(
                     f"{PASSPHRASE} is None, so backups are not encrypted with a passphrase. Pass"
                     " one, such as from `require_secret`, or omit it"
                 )
@@ -92,7 +93,8 @@ class Inputs:
             quoted = json.dumps(text, ensure_ascii=False)[1:-1]
             # A message cuts a long value short.
             cut = (f"{quoted[:end]}..." for end in range(3, 60))
-            self._secrets |= {text, repr(text)[1:-1], quoted, *cut}
+            forms = {text, repr(text)[1:-1], quoted, *cut}
+            self._secrets |= {*forms, *map(printable_message, forms)}
 
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
         """Register resources in the background. The program waits for that, and fails with it."""
@@ -112,7 +114,7 @@ class Inputs:
                 text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
             kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
             concerned = cause.subject if isinstance(cause, RefusedReplacement) else subject
-            raise kind(f"{concerned}: {text}")
+            raise display.run_error(f"{concerned}: {text}", kind)
 
         sdk.show_errors_once()
         task = asyncio.ensure_future(register())

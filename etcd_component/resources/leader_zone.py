@@ -15,7 +15,7 @@ from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_plac
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
 from etcd_component.plan import preferred_leaders
-from etcd_component.resources import ordering, run, sdk, steering
+from etcd_component.resources import display, ordering, run, sdk, steering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.ssh.errors import InspectionError
@@ -96,10 +96,10 @@ async def _place_and_report(
             reason=str(error),
             fix=Remedy("Run {up} again when a voter there is healthy, without a plan", up=UP),
         )
-        pulumi.warn(render(warning, cluster.terms))
+        display.warn(render(warning, cluster.terms))
     else:
         if leader:
-            pulumi.info(f"Cluster {cluster.name}: {leader} in zone {zone} took over as leader.")
+            display.info(f"Cluster {cluster.name}: {leader} in zone {zone} took over as leader.")
 
 
 def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:

@@ -4,13 +4,12 @@ import hashlib
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from functools import partial
 
 import pulumi
 
 from etcd_component.inventory import Configuration
 from etcd_component.observe import machines, moves
-from etcd_component.resources import sdk
+from etcd_component.resources import display, sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run
 
@@ -48,7 +47,7 @@ def reached(
         stop.set()
     run.clean_ups.append(stop.set)
     with run.key_directory("etcd-machines-") as directory:
-        say = partial(pulumi.info, ephemeral=True)
+        say = display.progress
         answers = machines.ask(asked, directory, say, stop)
     found = machines.judge(configuration, run.previous, answers, is_preview=is_preview)
     found.raise_errors()

@@ -20,6 +20,7 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
 from etcd_component.resources import (
     agent_delivery,
+    display,
     generated,
     inputs,
     ordering,
@@ -54,7 +55,7 @@ class Monitor(pulumi.ComponentResource):
     It is installed after the clusters, so that a monitor that fails delays none of them.
     """
 
-    @deprecated.monitor_call(pulumi.warn, MonitorArgs)
+    @deprecated.monitor_call(display.warn, MonitorArgs)
     def __init__(
         self, name: str, args: MonitorArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:

@@ -18,7 +18,7 @@ from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import adoption
 from etcd_component.preview import dependents
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
-from etcd_component.resources import machines
+from etcd_component.resources import display, machines
 from etcd_component.resources.run import Run
 
 _Warn = Callable[[str], None]
@@ -54,11 +54,11 @@ def observe(
         today = [node.login for node in configuration.nodes.values()]
         for cluster in configuration.clusters:
             if refusal := outdated_logins.refusal_to_leave(run.previous, cluster, today):
-                raise pulumi.RunError(words(refusal))
+                raise display.run_error(words(refusal))
     # The provider would wait for ever at a port that accepts connections without answering.
     hanging = silent_ports(configuration) if have_booted else []
     if hanging and not is_preview:
-        raise pulumi.RunError("\n".join([*map(words, hanging), "No changes were made"]))
+        raise display.run_error("\n".join([*map(words, hanging), "No changes were made"]))
     for complaint in hanging:
         warn(complaint + ". An update is refused until then")
 

@@ -8,6 +8,7 @@ from pulumi_command import remote
 
 from etcd_component.advice.text import render
 from etcd_component.model import Cluster
+from etcd_component.resources import display
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.outcome import done
 
@@ -34,7 +35,7 @@ def report(
 
     def summarise(known: Sequence[Any]) -> None:
         if text := done(previous, cluster, known[0]):
-            pulumi.info(render(text, cluster.terms))
+            display.info(render(text, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:
         unfinished = [
@@ -43,7 +44,7 @@ def report(
             if not all([await each[name].stdout.is_known() for each in (members, rollouts)])
         ]
         if unfinished:
-            pulumi.warn(
+            display.warn(
                 f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
                 " errors above and run `pulumi up` again"
             )

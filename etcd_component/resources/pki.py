@@ -21,7 +21,7 @@ from etcd_component.model import (
 from etcd_component.plan import revocations
 from etcd_component.plan.trust import changes_signer, is_for_logins
 from etcd_component.render import crl, csr
-from etcd_component.resources import certificate_expiry, run
+from etcd_component.resources import certificate_expiry, display, run
 from etcd_component.resources.placeholders import derived, masked
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
 from etcd_component.state import formats
@@ -326,7 +326,7 @@ def _require_not_revoked(
             serial=serial,
             name=name,
         )
-        raise pulumi.RunError(render(refusal, terms))
+        raise display.run_error(render(refusal, terms))
     return pem
 
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import pulumi
 from pulumi.runtime.resource import all_aliases, collapse_alias_to_urn
 
-from etcd_component.resources import sdk
+from etcd_component.resources import display, sdk
 from etcd_component.state.records.stack import StackRecord
 
 
@@ -23,7 +23,7 @@ def same_place(
 
     def check(urns: Sequence[str]) -> None:
         if not {*map(_path, urns)} & {*map(_path, recorded)}:
-            raise pulumi.RunError(
+            raise display.run_error(
                 f"{name} has another parent than in the last update, so Pulumi would delete it with"
                 f" its data and create {urns[0]}. It was not changed. Fix: restore its parent, or"
                 f' add aliases=["{recorded[0]}"] to its ResourceOptions'

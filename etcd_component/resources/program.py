@@ -12,7 +12,7 @@ from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import KEYS, GetSetting, with_configuration
 from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
-from etcd_component.resources import run, sdk
+from etcd_component.resources import display, run, sdk
 from etcd_component.resources.stack_settings import stack_setting
 
 
@@ -54,7 +54,7 @@ def run_stack() -> None:
     with sdk.as_run_error():
         review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
     for warning in warnings:
-        pulumi.warn(warning)
+        display.warn(warning)
 
     configuration = review.configuration
     clusters = [EtcdCluster(cluster.name, cluster) for cluster in configuration.clusters]
@@ -66,7 +66,7 @@ def run_stack() -> None:
     outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
     previous = run.current().previous
     if any(previous.cluster(each.name).has_former_outputs for each in configuration.clusters):
-        outputs = deprecated.exports(outputs, pulumi.warn)
+        outputs = deprecated.exports(outputs, display.warn)
     for key, value in (outputs | (monitor.outputs if monitor else {})).items():
         pulumi.export(key, value)
     pulumi.export("runbook_url", configuration.runbook_url)

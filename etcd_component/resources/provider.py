@@ -20,7 +20,7 @@ from pulumi.runtime.stack import wait_for_rpcs
 
 from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
-from etcd_component.resources import run
+from etcd_component.resources import display, run
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.monitor import Monitor, MonitorArgs
 from etcd_component.resources.provider_names import camel_case, in_schema_terms, python_arguments
@@ -72,7 +72,7 @@ class Components(Provider):
             return self._cluster(name, python_arguments(inputs, CLUSTER), options)
         if resource_type == resource_types.MONITOR:
             return self._monitor(name, python_arguments(inputs, MONITOR), options)
-        raise pulumi.RunError(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
+        raise display.run_error(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
 
     def cancel(self) -> None:
         """Remove temporary keys before the engine kills the plugin."""
@@ -96,11 +96,13 @@ class Components(Provider):
         async def register() -> Monitor:
             clusters = await pulumi.Output.from_input(args.pop("clusters", None)).future()
             if clusters is None or not all(isinstance(each, EtcdCluster) for each in clusters):
-                raise pulumi.RunError("clusters is invalid. Fix: pass a list of Cluster resources")
+                raise display.run_error(
+                    "clusters is invalid. Fix: pass a list of Cluster resources"
+                )
             try:
                 return Monitor(name, MonitorArgs(args, clusters), opts)
             except ValueError as error:
-                raise pulumi.RunError(str(error)) from None
+                raise display.run_error(str(error)) from None
 
         monitor: Any = pulumi.Output.from_input(register())
         names = ("url", "ca", "user", "password")

@@ -20,7 +20,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.resources import sdk
+from etcd_component.resources import display, sdk
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
@@ -55,7 +55,7 @@ def report(
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
         if known[0] and (warning := (await unreachable()).get(name)):
-            pulumi.warn(render(warning, cluster.terms))
+            display.warn(render(warning, cluster.terms))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():

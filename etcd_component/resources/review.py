@@ -40,7 +40,7 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import planned
 from etcd_component.preview.drift_warnings import warnings
-from etcd_component.resources import run, sdk
+from etcd_component.resources import display, run, sdk
 from etcd_component.resources.observation import Observed, observe
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -139,10 +139,10 @@ class UpdateReview:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         if pulumi.runtime.is_dry_run():
             for change in monitor_changes(self._previous, self.configuration.monitor, clusters):
-                pulumi.info(self._words(change))
+                display.info(self._words(change))
 
     def _warn(self, text: str) -> None:
-        pulumi.warn(self._words(text))
+        display.warn(self._words(text))
 
     async def _warn_of_drift(self, observer: DriftObserver, _: object) -> Any:
         """Show the drift once the nodes have answered."""
@@ -161,15 +161,15 @@ class UpdateReview:
                 for text in warnings(report, planned_changes(record, cluster), asked):
                     self._warn(text)
                 if remark := already_done.remark(record, cluster, report):
-                    pulumi.info(self._words(remark))
+                    display.info(self._words(remark))
                 line = self._run.invoked.line
                 remark = zones.handover(
                     cluster, report.leader, only_with_changes=line.limits_changes
                 )
                 if remark and line.is_whole_update:
-                    pulumi.info(self._words(remark))
+                    display.info(self._words(remark))
         if observer.problem:
-            pulumi.info(self._words("drift was not checked: " + observer.problem))
+            display.info(self._words("drift was not checked: " + observer.problem))
 
     async def _refuse_outdated_logins(self, _: object) -> Any:
         """Raises RunError. The engine deletes nothing if the program fails."""
@@ -178,7 +178,7 @@ class UpdateReview:
         check = partial(outdated_logins.refusal, self._previous, {*self._run.commands}, today, own)
         if refusal := await asyncio.to_thread(check):
             sdk.show_errors_once()
-            raise pulumi.RunError(self._words(refusal))
+            raise display.run_error(self._words(refusal))
 
     def _undeclared(self) -> set[str]:
         """The clusters of the state that the program has not declared so far."""
@@ -274,9 +274,9 @@ class UpdateReview:
         if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
-        (pulumi.warn if leaving else pulumi.info)(self._words(text))
+        (display.warn if leaving else display.info)(self._words(text))
         for sentence in (*self._observed.details, *removals.safeguards(previous, clusters)):
-            pulumi.info(self._words(sentence))
+            display.info(self._words(sentence))
 
     def _up_to_date(self) -> set[str]:
         """The members that an interrupted update has restarted, perhaps without a record.
@@ -306,7 +306,7 @@ class UpdateReview:
         for cluster in self.configuration.clusters:
             record = self._previous.cluster(cluster.name)
             for notice in notices(record, cluster, now, is_preview=is_preview):
-                (pulumi.warn if notice.need.interrupts else pulumi.info)(self._words(notice.text))
+                (display.warn if notice.need.interrupts else display.info)(self._words(notice.text))
 
 
 class Review(UpdateReview):
@@ -343,7 +343,7 @@ def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     if not settings.version_is_default or kept is None or kept.version == settings.version:
         return cluster
     if minor_of(kept.version) != settings.minor or not kept.checksums:
-        raise pulumi.RunError(
+        raise display.run_error(
             Text(
                 "cluster {name} runs etcd {version}, but was loaded with the default,"
                 " {settings_version}. Set {etcd_version}, or call etcd_component.load in the"

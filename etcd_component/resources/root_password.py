@@ -13,7 +13,7 @@ from etcd_component.advice.text import render
 from etcd_component.model import ROOT, Cluster, resource_names
 from etcd_component.plan import adoption
 from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
-from etcd_component.resources import generated, ordering
+from etcd_component.resources import display, generated, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -111,9 +111,9 @@ def _passwords(
     is_known = passwords[0] and (passwords[1] or is_first)
     error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
     if error:
-        raise pulumi.RunError(
+        raise display.run_error(
             render(str(error) + ". Root's password stays as it is", cluster.terms)
         )
     if passwords[0] == passwords[1]:
-        pulumi.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
+        display.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
     return [password for password in dict.fromkeys(passwords) if password]

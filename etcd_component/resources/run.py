@@ -19,7 +19,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
-from etcd_component.resources import sdk, sdk_check
+from etcd_component.resources import display, sdk, sdk_check
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.records.stack import StackRecord
@@ -59,7 +59,7 @@ class Run:
     def declare(self, name: str) -> None:
         """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""
         if name in self.declared:
-            raise pulumi.RunError(
+            raise display.run_error(
                 f"the stack has two clusters named {name}. Fix: rename the new one"
             )
         self.declared.add(name)

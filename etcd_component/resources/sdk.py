@@ -20,6 +20,7 @@ from pulumi.runtime.sync_await import _sync_await
 from etcd_component.model import resource_types, tested_versions
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
+from etcd_component.resources import display
 
 
 class FailedDependency(pulumi.RunError):
@@ -57,7 +58,7 @@ def resource_outputs(stack: str) -> Mapping[str, Any]:
         outputs = _invoke("readStackResourceOutputs", stackName=stack).get("outputs")
     except grpc.RpcError as error:
         problem = f"the state of {stack} cannot be read: {error.details()}"
-        raise pulumi.RunError(f"{problem}. No cluster was changed; try again") from None
+        raise display.run_error(f"{problem}. No cluster was changed; try again") from None
     if not isinstance(outputs, dict) or not all("type" in each for each in outputs.values()):
         raise unsupported_engine(f"gives the state of {stack} in an unknown form")
     return outputs
@@ -65,7 +66,7 @@ def resource_outputs(stack: str) -> Mapping[str, Any]:
 
 def unsupported_engine(problem: str) -> pulumi.RunError:
     """The error for an internal function of the engine that has changed."""
-    return pulumi.RunError(
+    return display.run_error(
         f"this Pulumi {problem}. No cluster was changed. Fix: upgrade etcd-component, or use"
         f" Pulumi {tested_versions.ENGINE}, with which it was tested"
     )
@@ -130,7 +131,7 @@ def as_run_error() -> Iterator[None]:
     try:
         yield
     except InvalidInventory as errors:
-        raise pulumi.RunError(str(errors)) from None
+        raise display.run_error(str(errors)) from None
 
 
 def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:

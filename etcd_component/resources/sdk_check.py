@@ -10,12 +10,13 @@ import pulumi
 from pulumi.runtime import settings
 
 from etcd_component.model import tested_versions
+from etcd_component.resources import display
 
 
 def require_interfaces() -> None:
     """Raises RunError. Call it before anything is registered."""
     if missing := ", ".join(_missing()):
-        raise pulumi.RunError(
+        raise display.run_error(
             f"Pulumi's Python SDK {metadata.version('pulumi')} lacks {missing}, which"
             " etcd-component needs. No cluster was changed. Fix: upgrade etcd-component, or install"
             f" pulumi=={tested_versions.PACKAGES['pulumi']}, with which it was tested"

@@ -230,7 +230,7 @@ def other_user(log: str) -> str:
     return Text(
         "the machine answers `{answer}`; set {etcd:sshUser} to {user}, or {ansible_user} if its"
         " {host} has one",
-        answer="".join(filter(str.isprintable, refusal[0]))[:200].rstrip("."),
+        answer=refusal[0].strip()[:200].rstrip("."),
         user=refusal[1],
     )
 

@@ -73,5 +73,5 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     said = "; ".join([*filter(None, lines)][-2:])
     if not said:
         return Answer(login, problem="the login was denied, as with /run/nologin", is_denied=True)
-    problem = "".join(filter(str.isprintable, said))[:300].rstrip(".")
+    problem = said[:300].rstrip(".")
     return Answer(login, problem=problem, is_denied="denied" in said)

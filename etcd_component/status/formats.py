@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, render
 from etcd_component.model import deprecated
-from etcd_component.model.text import printable
+from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
@@ -52,7 +52,7 @@ def as_text(reports: Iterable[Report], *, width: int, colour: bool) -> str:
 
 def _cluster_lines(report: Report, width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {verdict(report)}"
-    yield from textwrap.wrap(_summary(report), width)
+    yield from textwrap.wrap(_summary(report), width, subsequent_indent="  ")
     yield from zones.lines(report)
     for backup in report.backups:
         times = (backup.taken, backup.verified)

@@ -62,7 +62,7 @@ def failure_reason(status: int, stderr: str, stdout: str = "") -> str:
     text = stderr.strip().rpartition("\n")[2].strip()
     if not text:
         # A forced command or a login shell such as nologin explains itself on standard output.
-        first = "".join(filter(str.isprintable, stdout.strip().partition("\n")[0]))[:200]
+        first = stdout.strip().partition("\n")[0].strip()[:200]
         text = f"ssh ended with status {status}" + (f" after the output `{first}`" if first else "")
     if "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text):
         return f"python3 is missing on the node; {command_line.INSTALL_PYTHON}"

@@ -59,7 +59,7 @@ class Crash:
     """The last error of an etcd that is down; empty if it is running or was stopped."""
 
     text: str = ""
-    """From the log: at most 300 characters, ASCII without control characters."""
+    """From the log: at most 300 characters."""
     is_disk_full: bool = False
     """Then `text` names the disk and the remedy instead."""
 
@@ -103,7 +103,7 @@ def look(instance: Instance, state: UnitState) -> Crash:
 
 def read(journal: str) -> Crash:
     """The crash in the journal of a unit that is down (messages only)."""
-    return Crash(re.sub(r"[^ -~]", "", last_words(journal.splitlines()))[:_LENGTH])
+    return Crash(last_words(journal.splitlines())[:_LENGTH])
 
 
 def last_words(lines: Iterable[str]) -> str:

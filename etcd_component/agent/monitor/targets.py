@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.monitor import client
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, refusing
+from etcd_component.shared.io.printable import printable_message
 from etcd_component.shared.machine.monitor_paths import CONFIGURATION, recorded
 
 if TYPE_CHECKING:
@@ -66,4 +67,4 @@ def run(_: Run[Options]) -> None:
         refuse("this machine is not a monitor; run `pulumi up` to install one")
     advice = "See `journalctl -u etcd-monitor`"
     with refusing(client.NoAnswer, "VictoriaMetrics does not answer", advice):
-        print(fetch(), end="")
+        print(printable_message(fetch()), end="")

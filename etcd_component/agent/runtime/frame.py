@@ -18,6 +18,7 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import output
 from etcd_component.shared.io.output import Refusal, complain, refuse
+from etcd_component.shared.io.printable import printable
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.shared.protocol.result import Result
@@ -246,7 +247,7 @@ def _load(reference: str) -> Any:
 
 def _set_limit(run: Run[Options]) -> None:
     def be_gone(_signal: int, _frame: Any) -> None:
-        os.write(2, f"{run.program.name}: {_gave_up(run)}\n".encode())
+        os.write(2, f"{run.program.name}: {printable(_gave_up(run))}\n".encode())
         os._exit(_TIMED_OUT)
 
     def give_up(_signal: int, _frame: Any) -> None:

@@ -11,7 +11,7 @@ from etcd_component.plan import moves, origin, restore
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.remote_agent.timing_flags import timing_flags
-from etcd_component.resources import agent_delivery, clock, left_behind, ordering
+from etcd_component.resources import agent_delivery, clock, display, left_behind, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import unfinished_destroy
 from etcd_component.resources.instance.steps import Steps
@@ -58,7 +58,7 @@ def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
     def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
         if not model.lost and (error := origin.refusal(model, first, has_moved=has_moved)):
             refusal = str(error) + f". No changes were made to {model.name}"
-            raise pulumi.RunError(render(refusal, steps.cluster.terms))
+            raise display.run_error(render(refusal, steps.cluster.terms))
         return subject
 
     return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))

@@ -15,7 +15,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.model import Node, resource_names
 from etcd_component.remote_agent.command_line import if_claimed
 from etcd_component.render import NODE_PROGRAM
-from etcd_component.resources import ordering
+from etcd_component.resources import display, ordering
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance.steps import Steps
@@ -66,7 +66,7 @@ def leave(
     for name in previous.leaving(cluster):
         login = previous.of(name).claimed_with
         if login is None:
-            raise pulumi.RunError(render(_unknown_login(name), cluster.terms))
+            raise display.run_error(render(_unknown_login(name), cluster.terms))
         node = Node(previous.instances[name].address, login)
         machine = Machine(node, NODE_PROGRAM, lost=False, terms=cluster.terms)
         command = machine.run(

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import sys
 from typing import TYPE_CHECKING, NoReturn, TextIO
 
 from etcd_component.advice import terms
 from etcd_component.advice import text as texts
+from etcd_component.shared.io.printable import printable_message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -49,8 +51,9 @@ def rendered(text: str) -> str:
 
 def say(text: str) -> None:
     """Print a line, or several, on standard output."""
-    _State.last = rendered(text)
-    _print(text, sys.stdout)
+    # Further lines are indented, so a name with a line break cannot start a message of its own.
+    _State.last = re.sub(r"\n(?=\S)", "\n  ", rendered(text))
+    _print(_State.last, sys.stdout)
 
 
 def print_json(document: object) -> None:
@@ -126,13 +129,13 @@ def prove(program: str, command: str, result: str = "") -> None:
     An SSH server that runs a different command may also report success. The lines of `result`
     come directly before, however much was printed.
     """
-    last = _State.last.strip().rpartition("\n")[2].strip() or "done"
+    last = printable_message(_State.last).strip().rpartition("\n")[2].strip() or "done"
     sys.stdout.write(f"{result}{last[:_LINE]} [{program} {command} done]\n")
     sys.stdout.flush()
 
 
 def _print(text: str, stream: TextIO) -> None:
-    for line in rendered(text).split("\n"):
+    for line in printable_message(rendered(text)).split("\n"):
         _State.lines += 1
         if _State.lines < _LINES:
             print(line[:_LINE], file=stream, flush=True)

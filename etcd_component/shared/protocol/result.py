@@ -7,6 +7,8 @@ import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
 
+from etcd_component.shared.io.printable import printable
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -78,7 +80,7 @@ class Result:
 
     def encode(self) -> str:
         """The line that precedes the last one of a run; several if it is long."""
-        text = json.dumps({name: value for name, value in vars(self).items() if value})
+        text = printable(json.dumps({name: value for name, value in vars(self).items() if value}))
         parts = (text[start : start + _LINE] for start in range(0, len(text), _LINE))
         return "".join(f"result v{VERSION}: {part}\n" for part in parts)
 
