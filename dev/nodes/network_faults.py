@@ -25,6 +25,17 @@ RESET = "REJECT --reject-with tcp-reset"
 
 
 @contextlib.contextmanager
+def interface(lab: Lab, number: int, change: str, undo: str) -> Iterator[None]:
+    """A change of the node's network. Both texts are arguments of `ip`."""
+    inside = ["ip", "-n", lab.naming.namespace(number)]
+    run([*inside, *change.split()])
+    try:
+        yield
+    finally:
+        attempt([*inside, *undo.split()])
+
+
+@contextlib.contextmanager
 def rules(lab: Lab, number: int, *lines: str, ipv6: bool = False) -> Iterator[None]:
     """Rules of iptables, each of which begins with its chain."""
     program = firewall.backend().replace("iptables", "ip6tables" if ipv6 else "iptables")

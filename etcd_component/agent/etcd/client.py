@@ -7,6 +7,7 @@ import ssl
 import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
@@ -18,6 +19,7 @@ from etcd_component.agent.decide.peer_reports import (
     PeerState,
 )
 from etcd_component.agent.etcd import own_address
+from etcd_component.agent.system import tcp
 from etcd_component.etcd_api.connection import ANSWER_SECONDS, Connection, client_context, shortened
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -35,6 +37,8 @@ from etcd_component.etcd_api.members import (
     parse_versions,
 )
 from etcd_component.etcd_api.metrics import metric_in
+from etcd_component.shared.diagnosis import links
+from etcd_component.shared.io import files
 from etcd_component.shared.members.divergence import History
 
 if TYPE_CHECKING:
@@ -52,25 +56,32 @@ class Client:
         """`pki` contains ca.crt, server.crt and server.key; `seconds` is the default timeout."""
         self._pki = pki
         self._seconds = seconds
-        self._dial = partial(own_address.dial, pki.parent / "etcd.yaml")
+        self._configuration = pki.parent / "etcd.yaml"
+        self._dial = partial(own_address.dial, self._configuration)
         self._connections: dict[str, Connection] = {}
 
     def connection(self, url: str) -> Connection:
         """The connection to a URL. Raises HandshakeFailed if the member's certificate is broken."""
         if url not in self._connections:
-            self._connections[url] = Connection(url, self._tls, self._dial)
+            self._connections[url] = Connection(url, self.tls, self._dial)
         return self._connections[url]
+
+    def is_forwarded(self, url: str) -> bool:
+        """Whether this is the member's own URL, with an address that is not on its machine."""
+        parts, configuration = urlsplit(url), files.read_text(self._configuration)
+        return bool(own_address.instead(configuration, parts.hostname, parts.port))
 
     def fault(self) -> str:
         """Why no connection is possible: the certificate is unusable; empty if it is usable."""
         try:
-            _ = self._tls
+            _ = self.tls
         except HandshakeFailed as error:
             return str(error)
         return ""
 
     @cached_property
-    def _tls(self) -> ssl.SSLContext:
+    def tls(self) -> ssl.SSLContext:
+        """The context with the member's certificate. Raises HandshakeFailed."""
         names = ("ca.crt", "server.crt", "server.key")
         try:
             return client_context(*(self._pki / name for name in names))
@@ -180,13 +191,27 @@ class Client:
             try:
                 return _state_of(self.connection(peer_url).get("/version", SHORT))
             except ConnectionRefused:
-                return PeerState(NOT_RUNNING)
+                if self.is_forwarded(peer_url) or not _is_rejected(peer_url):
+                    return PeerState(NOT_RUNNING)
+                return PeerState(UNREACHABLE, links.WORDS[links.REJECTED])
             except Unreachable as error:
                 reason = str(error)
                 if not isinstance(error, ConnectionLost):
                     break
             time.sleep(pause)
         return PeerState(UNREACHABLE, reason)
+
+
+def _is_rejected(url: str) -> bool:
+    """Whether a refusal came from a firewall, behind which etcd may well be running.
+
+    A firewall limits the rate of its rejections, so it may drop the next connection instead.
+    """
+    parts = urlsplit(url)
+    tries = (
+        tcp.handshake(each, parts.port or 0) for each in tcp.addresses_of(parts.hostname or "")
+    )
+    return any(each.outcome in {links.REJECTED, links.DROPPED} for each in tries)
 
 
 def _state_of(content: bytes) -> PeerState:

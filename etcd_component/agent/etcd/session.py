@@ -28,6 +28,7 @@ from etcd_component.etcd_api.members import (
     parse_status,
     voter_urls,
 )
+from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing
 
 if TYPE_CHECKING:
@@ -122,9 +123,10 @@ class Session:
                 else:
                     self._choice = list(urls)
                     return
-        refuse(
+        raise Symptom(
             f"login as root failed on all members (tried: {' '.join(urls) or 'none'}; last error:"
-            f" {last}). Check the quorum with `etcd-node status` on the nodes"
+            f" {last})",
+            "Check the quorum with `etcd-node status` on the nodes",
         )
 
     def choose_again(self) -> None:
@@ -234,9 +236,9 @@ class Session:
         leader = self.require_status().leader
         url = next((member.client_url for member in members if member.id == leader), "")
         if not url:
-            refuse(
-                "the cluster has no leader now; check `etcd-node status` on its nodes and run"
-                " `pulumi up` again"
+            raise Symptom(
+                "the cluster has no leader now",
+                "Check `etcd-node status` on its nodes and run `pulumi up` again",
             )
         self.endpoint = url
 

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, space, start
+from etcd_component.agent.member import activity, space, start, way_back
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import RUN
 from etcd_component.shared.members.gate import (
@@ -63,7 +64,7 @@ def pass_gate(
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
-        view = turn.look(partial(view_of, instance, session), _is_open)
+        view = turn.look(partial(_view_with_way_back, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
@@ -80,17 +81,27 @@ def pass_gate(
         if activity.await_defragmentation(session.client, view.listed, run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     message = Text(
-        "{name} is not restarted because the cluster could lose its quorum: {reason}. {fix}",
+        "{name} is not restarted because the cluster could lose its quorum: {reason}",
         name=instance.name,
         reason=reason,
-        fix=Remedy(
-            "Fix that and run {up} again. For a machine that will not come back, set {lost} on"
-            " its {host}; for one with a new address, write that in its {line}",
-            up=UP,
-            lost=Edit("etcd_lost", True),
-        ),
     )
-    raise Refusal(decision.ruling.named(message) if isinstance(decision, LacksVoter) else message)
+    fix = Remedy(
+        "Fix that and run {up} again. For a machine that will not come back, set {lost} on"
+        " its {host}; for one with a new address, write that in its {line}",
+        up=UP,
+        lost=Edit("etcd_lost", True),
+    )
+    raise Symptom(message, decision.ruling.named(fix) if isinstance(decision, LacksVoter) else fix)
+
+
+def _view_with_way_back(instance: Instance, session: Session) -> View:
+    """Raises Refusal if the members allow the restart, but the network does not."""
+    view = view_of(instance, session)
+    if _is_open(view):
+        others = [each for each in view.others or () if each.is_voter]
+        healthy = [each.listed for each in others if each.listed and not each.error]
+        way_back.require(instance, healthy, len(others) + 1, is_cure=view.raises_quota)
+    return view
 
 
 def _is_open(view: View) -> bool:
@@ -116,6 +127,8 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         listed = client.members_or_none(instance.peer_url) or members
         others = [each for each in listed if each.is_voter and not each.is_at(instance.peer_urls)]
         ready = for_each(lambda other: other.started and client.is_ready(other.client_url), others)
+        if all(ready):
+            way_back.require(instance, others, len(others) + 1)
         return [other.label for other, is_ready in zip(others, ready) if not is_ready]
 
     turn.take()
@@ -126,9 +139,9 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
             return
     message = (
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
-        f" {', '.join(waiting)}. Fix that and run this again"
+        f" {', '.join(waiting)}"
     )
-    refuse(ruling.named(message))
+    raise Symptom(message, ruling.named("Fix that and run this again"))
 
 
 def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
@@ -197,8 +210,9 @@ def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:
         )
         if not reason:
             return own
-    raise Refusal(
+    raise Symptom(
         f"{instance.name} was restarted, but {reason}; the other members were not changed",
+        "See `etcd-cluster status`",
         systemd.journal_tail(instance.paths.unit),
     )
 

@@ -43,7 +43,6 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     network.source_address,
     network.ports,
     network.exporter_port,
-    firewall.peers,
     firewall.own_ports,
     firewall.ssh_limit,
     latency.round_trips,

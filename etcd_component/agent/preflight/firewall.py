@@ -1,19 +1,15 @@
-"""Checks of firewalls. They only warn: a peer may still be booting, and rules can be elsewhere."""
+"""Checks of this machine's firewall rules. They only warn, because rules can be elsewhere."""
 
 from __future__ import annotations
 
 import re
 from pathlib import Path
 from typing import TYPE_CHECKING
-from urllib.parse import urlsplit
 
-from etcd_component.agent.preflight import probe
 from etcd_component.agent.system import process
-from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.shared.diagnosis.network_causes import firewalld_command, ufw_command
 from etcd_component.shared.io import files
-from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import Remark
-from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
@@ -31,40 +27,6 @@ _UFW_RULE = re.compile(
 """Action, protocol, port, address, source port, source, two applications, and direction."""
 
 
-def peers(subject: Subject) -> Iterator[Remark]:
-    """Packets reach the other members. A refused connection proves that, before etcd runs."""
-    options = subject.options
-    targets = []
-    for peer in parse_peers(options.peers):
-        url = urlsplit(peer.url)
-        if url.hostname and url.port:
-            targets.append((peer.name, url.hostname, url.port))
-            # Only its peer URL is known. With the same peer port it has the same client port.
-            if url.port == options.peer_port:
-                targets.append((peer.name, url.hostname, options.client_port))
-    reasons = for_each(lambda target: _obstacle(*target[1:]), targets)
-    blocked = {target: reason for target, reason in zip(targets, reasons) if reason}
-    if blocked:
-        listed = ", ".join(
-            f"{name} at {host} port {port} ({reason})"
-            for (name, host, port), reason in blocked.items()
-        )
-        ports = sorted({port for _, _, port in blocked})
-        yield Remark(
-            f"this machine cannot reach {listed}. If that machine is up, open the ports there:"
-            f" `{_ufw_command(ports)}`, or `{_firewalld_command(ports)}`, and in the cloud's"
-            " security group"
-        )
-
-
-def _obstacle(host: str, port: int) -> str:
-    try:
-        probe.handshake(host, port)
-    except Unreachable as error:
-        return str(error)
-    return ""
-
-
 def own_ports(subject: Subject) -> Iterator[Remark]:
     """This machine's firewall lets the others in. No member dials a new one before it joins."""
     options = subject.options
@@ -78,7 +40,7 @@ def closed_ports(ports: Sequence[int]) -> Iterator[Remark]:
     """A warning for each firewall of this machine that has no rule for one of these TCP ports."""
     denies = _is_ufw_on() and _ufw_setting("default/ufw", "DEFAULT_INPUT_POLICY") != "accept"
     if denies and (closed := [port for port in ports if "allow" not in _ufw_actions(port)]):
-        advice = f"`{_ufw_command(closed)}`"
+        advice = f"`{ufw_command(closed)}`"
         # The first matching rule counts, and `ufw allow` appends one.
         if any({"deny", "reject"}.intersection(_ufw_actions(port)) for port in closed):
             rule = f"allow proto tcp from NETWORK to any port {','.join(map(str, closed))}"
@@ -90,7 +52,7 @@ def closed_ports(ports: Sequence[int]) -> Iterator[Remark]:
     if closed := _closed_by_firewalld(ports):
         yield Remark(
             f"firewalld's default zone does not open {_named(closed)}. Unless another zone or a"
-            f" rich rule does, run `{_firewalld_command(closed)}`"
+            f" rich rule does, run `{firewalld_command(closed)}`"
         )
 
 
@@ -151,13 +113,3 @@ def _firewall_cmd(query: str) -> process.Done:
 
 def _named(ports: Sequence[int]) -> str:
     return " and ".join(f"port {port}" for port in ports)
-
-
-def _ufw_command(ports: Sequence[int]) -> str:
-    return f"ufw allow {','.join(map(str, ports))}/tcp"
-
-
-def _firewalld_command(ports: Sequence[int]) -> str:
-    added = " ".join(f"--add-port={port}/tcp" for port in ports)
-    # A reload would drop all rules that are not permanent, perhaps also the one for SSH.
-    return f"firewall-cmd {added} && firewall-cmd --permanent {added}"

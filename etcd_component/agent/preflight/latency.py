@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.decide.timing import Timing, objection
-from etcd_component.agent.preflight import network, probe
+from etcd_component.agent.system import tcp
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import Remark
 from etcd_component.shared.members.peer import parse_peers
@@ -27,7 +27,7 @@ def round_trips(subject: Subject) -> Iterator[Remark]:
 
 @cache  # The last line of a preflight has the figure too.
 def measure(options: PreflightOptions) -> dict[str, float]:
-    """The round trips in ms, by peer. Omits peers that do not answer: `firewall.peers` names them.
+    """The round trips in ms, by peer. Omits peers that do not answer: the diagnosis names them.
 
     Learners take no part in elections, so their links are not measured.
     """
@@ -44,8 +44,8 @@ def _round_trip(peer_url: str, limit: float) -> float | None:
     if not (url.hostname and url.port):
         return None
     # Resolve the name first, so that a slow DNS server does not count as a slow link.
-    addresses = network.addresses_of(url.hostname)
-    trips = (probe.round_trip(address, url.port, limit) for address in addresses)
+    addresses = tcp.addresses_of(url.hostname)
+    trips = (tcp.round_trip(address, url.port, limit) for address in addresses)
     return next((trip for trip in trips if trip is not None), None)
 
 

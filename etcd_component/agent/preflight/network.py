@@ -6,14 +6,13 @@ import ipaddress
 import re
 import socket
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.etcd.own_address import WILDCARDS
-from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system import host, systemd, tcp
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
 from etcd_component.shared.members.peer import parse_peers
@@ -24,8 +23,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
     from etcd_component.shared.machine.paths import Paths
 
-HOSTS = Path("/etc/hosts")
-
 
 def address(subject: Subject) -> Iterator[Finding | Remark]:
     """The address that the other members use is on this machine, or is forwarded to it."""
@@ -35,7 +32,7 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
     if ":" in desired or not re.search("[^0-9.]", desired):
         yield from _on_this_machine(subject, [desired])
         return
-    resolved = addresses_of(desired)
+    resolved = tcp.addresses_of(desired)
     loopback = [address for address in resolved if ipaddress.ip_address(address).is_loopback]
     if not resolved:
         yield Finding(
@@ -54,11 +51,11 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
 
 def _without_loopback(name: str, loopback: str) -> Remedy:
     """The fix for a name that resolves to a loopback address, by where that answer comes from."""
-    text = files.read_text(HOSTS)
-    fix = f"add a line with the machine's own address and {name} to {HOSTS}"
+    text = files.read_text(tcp.HOSTS)
+    fix = f"add a line with the machine's own address and {name} to {tcp.HOSTS}"
     if name.lower() in re.sub("#.*", "", text).lower().split():
         fix = (
-            f"delete {name} from the line of {loopback} in {HOSTS}, and add a line with the"
+            f"delete {name} from the line of {loopback} in {tcp.HOSTS}, and add a line with the"
             " machine's own address and that name"
         )
     if "manage_etc_hosts" in text:
@@ -68,7 +65,7 @@ def _without_loopback(name: str, loopback: str) -> Remedy:
 
 def listen_address(subject: Subject) -> Iterator[Finding]:
     """The further address to listen on is on this machine, or etcd would not start."""
-    desired = _plain(subject.options.listen_address)
+    desired = tcp.plain(subject.options.listen_address)
     if not desired or desired in host.own_addresses():
         return
     address = ipaddress.ip_address(desired)
@@ -85,12 +82,12 @@ def listen_address(subject: Subject) -> Iterator[Finding]:
 def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding | Remark]:
     desired, listen = subject.options.address, subject.options.listen_address
     own = host.own_addresses()
-    if {_plain(address) for address in resolved} & set(own):
+    if {tcp.plain(address) for address in resolved} & set(own):
         return
     here = " ".join(address for address in own if not address.startswith("fe80"))
     problem = f"the address {desired} is not on this machine (it has: {here})"
     # etcd binds to an IP address itself, but not to a name.
-    if listen in WILDCARDS or (listen and not _plain(desired)):
+    if listen in WILDCARDS or (listen and not tcp.plain(desired)):
         if subject.claimed is None or subject.moves_from:
             yield Remark(
                 Text(
@@ -131,7 +128,7 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding 
 
 def _lacks_private_network(address: str) -> bool:
     """Whether this is a private IPv4 address that no route covers but the default one."""
-    if ":" in address or not _plain(address) or not ipaddress.ip_address(address).is_private:
+    if ":" in address or not tcp.plain(address) or not ipaddress.ip_address(address).is_private:
         return False
     number = int.from_bytes(socket.inet_aton(address), sys.byteorder)
     rows = [line.split() for line in files.read_text(host.PROC / "net/route").splitlines()[1:]]
@@ -146,13 +143,13 @@ def source_address(subject: Subject) -> Iterator[Finding | Remark]:
     secondary address, not even for the agent's connection to its own member.
     """
     options = subject.options
-    advertised = _resolved(options.address) if options.address else []
+    advertised = tcp.addresses_of(options.address) if options.address else []
     own = set(advertised) & set(host.own_addresses())
     if not own or options.adopt:
         return
     peers = (urlsplit(peer.url).hostname or "" for peer in parse_peers(options.peers))
-    targets = [*own, *(address for peer in peers for address in _resolved(peer)[:1])]
-    sources = {source_for(target) for target in targets} - {"", "127.0.0.1", "::1", *advertised}
+    targets = [*own, *(address for peer in peers for address in tcp.addresses_of(peer)[:1])]
+    sources = {tcp.source_for(target) for target in targets} - {"", "127.0.0.1", "::1", *advertised}
     for name in (*options.cert_names, options.name, options.cluster):
         if sources and name:
             sources -= _matching(name, sources)
@@ -175,49 +172,11 @@ def source_address(subject: Subject) -> Iterator[Finding | Remark]:
         yield Remark(Text("{problem}; {fix}", problem=problem, fix=fix))
 
 
-def source_for(address: str) -> str:
-    """The source address that the kernel chooses; empty without a route. Sends nothing."""
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    try:
-        with socket.socket(family, socket.SOCK_DGRAM) as unused:
-            unused.connect((address, 9))
-            return _plain(unused.getsockname()[0])
-    except OSError:
-        return ""
-
-
 def _matching(name: str, sources: set[str]) -> set[str]:
     """The sources that etcd accepts for this name in a certificate."""
     if name.startswith("*."):
         return {source for source in sources if socket.getfqdn(source).endswith(name[1:])}
-    return sources.intersection(_resolved(name))
-
-
-def _resolved(name: str) -> list[str]:
-    return [_plain(name)] if _plain(name) else addresses_of(name)
-
-
-def addresses_of(name: str) -> list[str]:
-    """The addresses that a name resolves to for etcd: /etc/hosts first, then DNS."""
-    lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
-    named = (fields[0] for fields in lines if name.lower() in map(str.lower, fields[1:]))
-    # All resolvers ignore unusual notations such as 010.0.0.1.
-    if listed := [address for address in map(_plain, named) if address]:
-        return listed
-    try:
-        infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        # Python rejects names with empty or too long labels.
-        return []
-    return sorted({_plain(str(info[4][0])) for info in infos})
-
-
-def _plain(text: str) -> str:
-    """An address in its usual notation; empty for other text."""
-    try:
-        return str(ipaddress.ip_address(text.partition("%")[0]))
-    except ValueError:
-        return ""
+    return sources.intersection(tcp.addresses_of(name))
 
 
 def ports(subject: Subject) -> Iterator[Finding]:

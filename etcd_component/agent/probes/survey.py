@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.probes import runner
+from etcd_component.agent.probes import network, runner
 from etcd_component.agent.probes.target import Target
 from etcd_component.shared.diagnosis.cause import before_symptom
 from etcd_component.shared.diagnosis.causes import diagnose
@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 SECONDS = 8.0
 """The limit of each probe. One that waits gives up after 5 s, which leaves time on a busy node."""
 
-PROBES: dict[str, Callable[[Target], Any]] = {}
+PROBES: dict[str, Callable[[Target], Any]] = {
+    "network": network.look,
+}
 """By the field of `Readings` that takes the result."""
 
 

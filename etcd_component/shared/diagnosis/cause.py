@@ -30,6 +30,8 @@ class Cause:
     trouble: Trouble | None = None
     is_note: bool = False
     """Whether etcd works in spite of it. Then it fails no preflight, and explains no failure."""
+    is_one_sided: bool = False
+    """Whether it guesses about another machine. The status omits it, because it asks that one."""
 
     @property
     def line(self) -> str:

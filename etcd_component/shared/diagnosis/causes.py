@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.shared.diagnosis import network
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from etcd_component.shared.diagnosis.cause import Cause
     from etcd_component.shared.diagnosis.readings import Readings
 
-RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = ()
+RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (network.rule,)
 """A cause stands before those that may follow from it."""
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from etcd_component.shared.diagnosis.links import Network
 
 
 @dataclass(frozen=True)
@@ -23,3 +25,4 @@ class Readings:
     """
 
     unknown: tuple[Unknown, ...] = ()
+    network: Network = field(default_factory=Network)

@@ -4,6 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.agent.etcd import client
+from etcd_component.agent.probes import network
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine import scratch
 from tests.unit.agent.fake_cluster import etcd
@@ -24,3 +26,12 @@ def no_dependents(monkeypatch):
 def no_scratch_in_run(monkeypatch, tmp_path_factory):
     """Root would get its scratch directories in the /run of the machine that runs tests."""
     monkeypatch.setattr(scratch, "paths", SimpleNamespace(RUN=tmp_path_factory.getbasetemp()))
+
+
+@pytest.fixture(autouse=True)
+def no_links(monkeypatch):
+    """The addresses of fake members must not be dialled. Returns the real functions."""
+    real = SimpleNamespace(links_to=network.links_to, is_rejected=client._is_rejected)
+    monkeypatch.setattr(network, "links_to", lambda *_: ())
+    monkeypatch.setattr(client, "_is_rejected", lambda _: False)
+    return real

@@ -23,10 +23,10 @@ from etcd_component import agent, shared
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.member import software
 from etcd_component.agent.monitor import package
-from etcd_component.agent.preflight import disk, file_access, leftovers, network, probe
+from etcd_component.agent.preflight import disk, file_access, leftovers
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system import host, locking, mounts, privileges, process
+from etcd_component.agent.system import host, locking, mounts, privileges, process, tcp
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, refuse
@@ -174,9 +174,9 @@ def system(machine, monkeypatch):
         (host, "architecture", lambda: fake.architecture),
         (host, "own_addresses", lambda: ["10.0.0.1", "10.0.0.5"]),
         (host, "holder_of_port", lambda port, _: fake.ports.get(port)),
-        (network, "source_for", lambda _: "10.0.0.1"),
+        (tcp, "source_for", lambda _: "10.0.0.1"),
         (socket, "getaddrinfo", partial(socket.getaddrinfo, flags=socket.AI_NUMERICHOST)),
-        (probe, "handshake", lambda *_: 1.0),
+        (tcp, "handshake", lambda *_: tcp.Handshake("refused", 1.0)),
         (disk, "synchronous_write", lambda _: 1.0),
         (os, "fsync", lambda _: None),
     ):

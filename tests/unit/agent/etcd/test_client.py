@@ -50,7 +50,7 @@ def test_history_is_read_from_the_peer_port(tmp_path, monkeypatch, answer, expec
         requests.append(request)
         return answer
 
-    monkeypatch.setattr(Client, "_tls", None)
+    monkeypatch.setattr(Client, "tls", None)
     monkeypatch.setattr(Connection, "get_json", get_json)
     assert Client(tmp_path, 1.5).history("https://127.0.0.1:1", 4) == expected
     assert requests == [("/members/hashkv", 1.5, {"revision": 4})]

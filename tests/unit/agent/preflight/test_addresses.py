@@ -10,7 +10,7 @@ from etcd_component.agent.etcd import own_address
 from etcd_component.agent.preflight import network, ownership
 from etcd_component.agent.preflight import subject as subjects
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import host
+from etcd_component.agent.system import host, tcp
 from etcd_component.shared.machine.finding import Finding, Remark
 from tests.unit.agent.preflight.test_preflight_checks import CLAIM, subject
 
@@ -25,11 +25,11 @@ def machine(tmp_path, monkeypatch):
             raise OSError
         return [(0, 0, 0, "", (known[name], 0))]
 
-    monkeypatch.setattr(network, "HOSTS", tmp_path / "hosts")
+    monkeypatch.setattr(tcp, "HOSTS", tmp_path / "hosts")
     monkeypatch.setattr(socket, "getaddrinfo", resolve)
     monkeypatch.setattr(host, "own_addresses", lambda: [PRIMARY, SECONDARY, "10.1.0.1"])
     sources = {"10.1.0.2": "10.1.0.1"}
-    monkeypatch.setattr(network, "source_for", lambda target: sources.get(target, PRIMARY))
+    monkeypatch.setattr(tcp, "source_for", lambda target: sources.get(target, PRIMARY))
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,12 @@
 """What the preflight says about firewalls."""
 
-import socket
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.preflight import firewall, probe
+from etcd_component.agent.preflight import firewall
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
 
 ANYWHERE = "0.0.0.0/0 any 0.0.0.0/0"
 LIMIT = f"limit tcp 22 {ANYWHERE} OpenSSH - in"
@@ -34,34 +32,6 @@ def set_ufw(etc: Path, *rules: str, enabled: str = "yes", policy: str = "DROP") 
     }.items():
         (etc / name).parent.mkdir(exist_ok=True)
         (etc / name).write_text(text)
-
-
-def test_open_and_refusing_ports_are_reachable() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server, socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        peer, client = (each.getsockname()[1] for each in (server, closed))
-        peers = f"etcd-2=https://127.0.0.1:{peer}"
-        assert remarks(firewall.peers, peers=peers, peer_port=peer, client_port=client) == ""
-
-
-def test_dropped_and_rejected_packets_are_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    errors = {
-        ("b", 2379): ConnectTimeout("no connection"),
-        ("fd00::3", 2480): Unreachable("no route to host"),
-        ("fd00::3", 2379): AssertionError("its client port is unknown"),
-    }
-
-    def dial(host: str, port: int, *_: object) -> None:
-        raise errors.get((host, port), ConnectionRefused())
-
-    monkeypatch.setattr(probe, "dial", dial)
-    text = remarks(firewall.peers, peers="etcd-2=https://b:2380,etcd-3=https://[fd00::3]:2480")
-    assert text.startswith(
-        "this machine cannot reach etcd-2 at b port 2379 (no connection), etcd-3 at fd00::3 port"
-        " 2480 (no route to host). "
-    )
-    assert "`ufw allow 2379,2480/tcp`" in text
-    assert " && firewall-cmd --permanent --add-port=2379/tcp --add-port=2480/tcp`" in text
 
 
 @pytest.mark.parametrize(

@@ -6,9 +6,9 @@ import socket
 
 import pytest
 
-from etcd_component.agent.preflight import latency, network, probe
+from etcd_component.agent.preflight import latency
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.etcd_api.errors import ConnectTimeout
+from etcd_component.agent.system import tcp
 from etcd_component.remote_agent.timing_flags import timing_flags
 from tests.unit.recording import cluster
 
@@ -19,8 +19,8 @@ class Link:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *samples: float | None) -> None:
         self.now = 0.0
         self._samples = itertools.chain(samples, itertools.repeat(samples[-1]))
-        monkeypatch.setattr(probe, "time", self)
-        monkeypatch.setattr(probe, "handshake", self.handshake)
+        monkeypatch.setattr(tcp, "time", self)
+        monkeypatch.setattr(tcp, "handshake", self.handshake)
 
     def monotonic(self) -> float:
         return self.now
@@ -28,11 +28,11 @@ class Link:
     def sleep(self, seconds: float) -> None:
         self.now += seconds
 
-    def handshake(self, *_: object) -> float:
+    def handshake(self, *_: object) -> tcp.Handshake:
         if (sample := next(self._samples)) is None:
-            raise ConnectTimeout("no connection")
+            return tcp.Handshake("dropped")
         self.now += sample / 1000
-        return sample
+        return tcp.Handshake("open", sample)
 
 
 def test_open_and_closed_ports_are_measured() -> None:
@@ -46,7 +46,7 @@ def test_open_and_closed_ports_are_measured() -> None:
 def test_server_does_not_see_a_probe() -> None:
     def is_seen() -> bool:
         with socket.create_server(("127.0.0.1", 0)) as server:
-            probe.handshake(*server.getsockname())
+            tcp.handshake(*server.getsockname())
             return bool(select.select([server], [], [], 0.1)[0])
 
     # The kernel completes the handshake if this process is stalled for 200 ms.
@@ -66,18 +66,18 @@ def test_server_does_not_see_a_probe() -> None:
 )
 def test_shortest_of_enough_samples_counts(monkeypatch, samples, measured) -> None:
     Link(monkeypatch, *samples)
-    assert probe.round_trip("127.0.0.1", 2380, limit=100) == measured
+    assert tcp.round_trip("127.0.0.1", 2380, limit=100) == measured
 
 
 def test_fast_link_takes_three_round_trips_and_no_pause(monkeypatch) -> None:
     link = Link(monkeypatch, 1)
-    probe.round_trip("127.0.0.1", 2380, limit=100)
+    tcp.round_trip("127.0.0.1", 2380, limit=100)
     assert link.now == pytest.approx(0.003)
 
 
 def test_name_is_measured_at_its_first_address_that_answers(monkeypatch) -> None:
     Link(monkeypatch, None, 7)
-    monkeypatch.setattr(network, "addresses_of", {"both": ["::1", "127.0.0.1"], "none": []}.get)
+    monkeypatch.setattr(tcp, "addresses_of", {"both": ["::1", "127.0.0.1"], "none": []}.get)
     peers = "etcd-2=https://both:2380,etcd-3=https://none:2380"
     assert latency.measure(PreflightOptions(peers=peers)) == {"etcd-2": 7}
 

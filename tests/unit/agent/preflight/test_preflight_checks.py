@@ -26,7 +26,7 @@ from etcd_component.agent.preflight import (
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import host, privileges
+from etcd_component.agent.system import host, privileges, tcp
 from etcd_component.agent.system.host import Mount
 from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
@@ -172,7 +172,7 @@ def test_address_must_belong_to_machine_and_be_reachable(
         raise OSError
 
     (tmp_path / "hosts").write_text(HOSTS)
-    monkeypatch.setattr(network, "HOSTS", tmp_path / "hosts")
+    monkeypatch.setattr(tcp, "HOSTS", tmp_path / "hosts")
     monkeypatch.setattr(socket, "getaddrinfo", fail)
     monkeypatch.setattr(host, "own_addresses", lambda: ["10.0.0.1", "fe80::1", "fd00::1"])
     result = problems(network.address(subject(address=address)))
@@ -184,13 +184,13 @@ def test_invalid_lines_of_hosts_file_are_ignored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "hosts").write_text("010.0.0.1 one\n10.1 one\n\n10.0.0.2 one\n")
-    monkeypatch.setattr(network, "HOSTS", tmp_path / "hosts")
-    assert network.addresses_of("one") == ["10.0.0.2"]
+    monkeypatch.setattr(tcp, "HOSTS", tmp_path / "hosts")
+    assert tcp.addresses_of("one") == ["10.0.0.2"]
 
 
 def test_invalid_host_names_are_not_resolved() -> None:
-    assert network.addresses_of("a..b") == []
-    assert network.addresses_of("x" * 70) == []
+    assert tcp.addresses_of("a..b") == []
+    assert tcp.addresses_of("x" * 70) == []
 
 
 @pytest.mark.parametrize(

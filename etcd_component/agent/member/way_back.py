@@ -1,0 +1,34 @@
+"""The check that a member could connect to its peers again, before its connections are closed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.probes import network
+from etcd_component.shared.diagnosis.cause import before_symptom
+from etcd_component.shared.diagnosis.way_back import obstacles
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members.peer import Peer
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.diagnosis.cause import Cause
+
+
+def require(
+    instance: Instance, healthy: Sequence[Member], voters: int, *, is_cure: bool = False
+) -> None:
+    """Raises Refusal if new connections to the other, `healthy` voters fail twice in a row."""
+    peers = [Peer(each.label, each.peer_url) for each in healthy]
+    # The agent follows the restart at the member's own peer port.
+    peers.append(Peer(instance.name, instance.peer_url))
+
+    def look() -> list[Cause]:
+        found = network.links_to(instance.paths, peers)
+        return obstacles(instance.name, found, voters, is_cure=is_cure)
+
+    if look() and (causes := look()):
+        refuse(before_symptom(causes, f"{instance.name} is not restarted"))

@@ -1,0 +1,122 @@
+"""One new connection to a port of a member: its name, TCP, large packets, TLS and an answer."""
+
+from __future__ import annotations
+
+import contextlib
+import socket
+import struct
+import time
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.agent.probes import packets, runner
+from etcd_component.agent.system import tcp
+from etcd_component.etcd_api.connection import Connection, dial
+from etcd_component.etcd_api.errors import (
+    AnswerTimeout,
+    CertificateRefused,
+    CertificateUntrusted,
+    ConnectionLost,
+    HandshakeFailed,
+    Unreachable,
+)
+from etcd_component.shared.diagnosis import links
+from etcd_component.shared.diagnosis.links import Link
+
+if TYPE_CHECKING:
+    import ssl
+
+    from etcd_component.shared.members.peer import Peer
+
+_STEP_SECONDS = 3.0
+_ANSWER_SECONDS = 1.0
+_ECHO = "//version?" + "0" * 20_000
+"""Go's HTTP server redirects a doubled slash and repeats the query, so both directions carry full
+packets. etcd logs nothing."""
+_SMALL_SEGMENTS = ((socket.IPPROTO_TCP, socket.TCP_MAXSEG, struct.pack("i", 536)),)
+_LEAST_TUNNEL = 1200
+"""A lower limit that spares real traffic is a filter against padded handshakes, and no MTU."""
+_STALLED, _CLOSED = "stalled", "closed"
+
+
+def resolve(host: str) -> list[str]:
+    """The addresses of a host; none if the DNS takes too long."""
+    if tcp.plain(host):
+        return [tcp.plain(host)]
+    return runner.gather({host: partial(tcp.addresses_of, host)}, _STEP_SECONDS)[0].get(host, [])
+
+
+def to_client_port(peer: Peer) -> Link:
+    """A connection as far as TCP. `peer` has the client URL."""
+    return replace(_connect(peer)[0], is_peer_port=False)
+
+
+def to_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
+    """A connection as far as it gets; without a certificate, it ends before TLS."""
+    link, handshake = _connect(peer)
+    if link.outcome in links.BLOCKED:
+        return link
+    mtu = packets.hidden_mtu(link.address, link.port, handshake)
+    if link.outcome == links.OPEN and tls and peer.url.startswith("https:") and mtu < _LEAST_TUNNEL:
+        link = _converse(link, peer.url, tls, _ANSWER_SECONDS + 4 * handshake.milliseconds / 1000)
+    if mtu and link.outcome != links.ANSWERED:
+        return replace(link, loses_large_packets=True, mtu=mtu)
+    return link
+
+
+def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
+    """Like etcd, it is content with one address of several."""
+    url = urlsplit(peer.url)
+    host, port = url.hostname or "", url.port or 0
+    tries = {each: partial(tcp.handshake, each, port) for each in resolve(host)}
+    if not tries:
+        return Link(peer.name, host, port, links.UNRESOLVED), tcp.Handshake(links.UNRESOLVED)
+    results, _ = runner.gather(tries, _STEP_SECONDS)
+    address = max(results, key=lambda each: [*links.WORDS].index(results[each].outcome))
+    outcome = results[address].outcome
+    if outcome != links.OPEN and packets.is_forbidden(address, port):
+        outcome = links.FORBIDDEN
+    return Link(peer.name, host, port, outcome, address=address), results[address]
+
+
+def _converse(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link:
+    """A failure counts only if it is repeated, because the member may be busy or restarting."""
+    ask = partial(_ask, link.address, url, tls)
+    outcome, detail = ask(seconds, is_large=True)
+    if outcome == _STALLED:
+        begun = time.monotonic()
+        if ask(seconds, is_large=False)[0] != links.ANSWERED:
+            return link
+        patience = seconds + 2 * (time.monotonic() - begun)
+        is_lost = ask(patience, is_large=True)[0] == _STALLED
+        is_lost = is_lost and ask(seconds, is_large=False)[0] == links.ANSWERED
+        return replace(link, loses_large_packets=is_lost)
+    if outcome == _CLOSED:
+        time.sleep(_ANSWER_SECONDS / 4)
+        outcome, detail = ask(seconds, is_large=True)
+    outcome = {_CLOSED: links.TLS_FAILED, _STALLED: links.OPEN}.get(outcome, outcome)
+    return replace(link, outcome=outcome, detail=detail)
+
+
+def _ask(
+    address: str, url: str, tls: ssl.SSLContext, seconds: float, *, is_large: bool
+) -> tuple[str, str]:
+    """The outcome and the error of a request, in full packets or in small ones."""
+    options = () if is_large else _SMALL_SEGMENTS
+    connection = Connection(url, tls, lambda _, port, limit: dial(address, port, limit, options))
+    try:
+        with contextlib.closing(connection):
+            is_etcd = b'"etcdserver"' in connection.get("/version", seconds)
+            if is_etcd and is_large:
+                connection.get(_ECHO, seconds)
+    except (CertificateUntrusted, CertificateRefused) as error:
+        return links.TLS_FAILED, str(error)
+    except HandshakeFailed as error:
+        return links.FOREIGN, str(error)
+    except ConnectionLost:
+        return _CLOSED, "it closes the connection without an answer"
+    except Unreachable as error:
+        return _STALLED if isinstance(error, AnswerTimeout) else links.OPEN, ""
+    return links.ANSWERED if is_etcd else links.FOREIGN, ""

@@ -1,0 +1,106 @@
+"""The probe of the network: a new connection to both ports of each member."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.probes import link, runner
+from etcd_component.agent.system import host, systemd
+from etcd_component.etcd_api.metrics import metric_in
+from etcd_component.shared.diagnosis.links import BLOCKED, OPEN, REFUSED, Network
+from etcd_component.shared.io import files
+from etcd_component.shared.members.peer import Peer
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.probes.target import Target
+    from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.diagnosis.links import Link
+    from etcd_component.shared.machine.paths import Paths
+
+_SECONDS = 6.0
+"""A link that takes longer is left out."""
+_OWN_SECONDS = 1.0
+_SETTLED_SECONDS = 5.0
+"""The nodes are not probed at the same moment, so a younger etcd may have refused one of them."""
+_START_TIME = 19
+"""Its place in /proc/PID/stat, after the name of the program."""
+
+
+def look(target: Target) -> Network:
+    """The links to the members that its etcd lists, or else to those of `target`."""
+    client = Client(target.paths.pki)
+    own = urlsplit(target.peer_url)
+    ports = (own.port or 0, urlsplit(target.client_url).port or 0)
+    is_settled = not target.is_preflight and _age(target.paths) >= _SETTLED_SECONDS
+    listed = None if target.is_preflight else client.members_or_none(target.peer_url, _OWN_SECONDS)
+    if listed:
+        others = [each for each in listed if each.name != target.name]
+        peers = [Peer(each.label, each.peer_url) for each in others]
+        clients = [Peer(each.label, each.client_url) for each in others if each.client_url]
+    else:
+        # Only their peer URLs are known. With the same peer port they have the same client port.
+        peers = [*target.peers, *([Peer(target.name, target.peer_url)] if is_settled else [])]
+        alike = (each for each in target.peers if urlsplit(each.url).port == ports[0])
+        clients = [Peer(each.name, f"{each.url.rpartition(':')[0]}:{ports[1]}") for each in alike]
+    network = Network(
+        links_to(target.paths, peers, clients),
+        own.hostname or "",
+        tuple(link.resolve(own.hostname)) if own.hostname else (),
+        ports,
+        serving=tuple(sorted(host.listening_ports() & {*ports})) if is_settled else (),
+        is_listed=bool(listed),
+        is_preflight=target.is_preflight,
+    )
+    return _with_own_view(network, target, client, listed or ())
+
+
+def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) -> tuple[Link, ...]:
+    """The links to these peer URLs and client URLs, all tried at once."""
+    client = Client(paths.pki)
+    tls = None if client.fault() else client.tls
+    # A NAT gateway may not lead back to this machine.
+    direct = [each for each in peers if not client.is_forwarded(each.url)]
+    probes = {each.url: partial(link.to_peer_port, each, tls) for each in direct}
+    probes.update({each.url: partial(link.to_client_port, each) for each in clients})
+    found, _ = runner.gather(probes, _SECONDS)
+    # etcd opens its peer port first and closes it last, but may have done so between two tries.
+    refusing = {each.name for each in found.values() if each.outcome == REFUSED}
+    doubtful = refusing & {each.name for each in found.values() if each.outcome == OPEN}
+    again = {url: probes[url] for url, each in found.items() if each.name in doubtful}
+    return tuple({**found, **runner.gather(again, _OWN_SECONDS)[0]}.values())
+
+
+def _with_own_view(
+    network: Network, target: Target, client: Client, listed: Sequence[Member]
+) -> Network:
+    """Add what the member and its machine know about links that are blocked."""
+    outward = [each for each in network.links if each.is_peer_port and each.name != target.name]
+    blocked = [each.outcome in BLOCKED for each in outward]
+    if target.is_preflight or not any(blocked):
+        return network
+    metrics = client.metrics(target.client_url, _OWN_SECONDS)
+    if all(blocked) and not metric_in(metrics, "etcd_server_has_leader"):
+        is_here = {*network.addresses} & {*host.own_addresses()}
+        lacks_address = not (is_here or client.is_forwarded(target.peer_url))
+        return replace(network, is_isolated=True, lacks_address=lacks_address)
+    active = re.findall(r'\netcd_network_active_peers{.*Remote="(\w+)"} [1-9]', metrics)
+    connected = (each.label for each in listed if f"{each.id:x}" in active)
+    return replace(network, connected=tuple(connected))
+
+
+def _age(paths: Paths) -> float:
+    """The seconds since its etcd was started; 0 if it does not run."""
+    stat = files.read_text(host.PROC / str(systemd.show(paths.unit).main_pid) / "stat")
+    if not stat:
+        return 0
+    started = int(stat.rpartition(")")[2].split()[_START_TIME]) / os.sysconf("SC_CLK_TCK")
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - started

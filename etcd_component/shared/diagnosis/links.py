@@ -1,0 +1,80 @@
+"""How far new connections from one node get. Established ones outlive a change of a firewall."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+UNRESOLVED = "unresolved"
+NO_ROUTE = "no-route"
+FORBIDDEN = "forbidden"
+DROPPED = "dropped"
+REJECTED = "rejected"
+REFUSED = "refused"
+"""By a reset: nothing listens there, or a firewall pretends so."""
+OPEN = "open"
+"""The port accepts connections, and no more is known: etcd may be starting, busy or frozen."""
+TLS_FAILED = "tls-failed"
+FOREIGN = "foreign"
+ANSWERED = "answered"
+
+WORDS = {
+    UNRESOLVED: "the name cannot be resolved",
+    NO_ROUTE: "no route to host",
+    FORBIDDEN: "blocked by an outgoing rule",
+    DROPPED: "no reply",
+    REJECTED: "rejected by a firewall",
+    REFUSED: "connection refused",
+    OPEN: "connected",
+    TLS_FAILED: "TLS failed",
+    FOREIGN: "it does not answer as etcd does",
+    ANSWERED: "answered",
+}
+"""For each outcome, in the order of how far the connection got."""
+BLOCKED = (UNRESOLVED, NO_ROUTE, FORBIDDEN, DROPPED, REJECTED)
+
+
+@dataclass(frozen=True)
+class Link:
+    """A new connection to one port of a member."""
+
+    name: str
+    host: str
+    port: int
+    outcome: str
+    is_peer_port: bool = True
+    address: str = ""
+    """What `host` resolves to; of several addresses, the one with which it got furthest."""
+    detail: str = ""
+    """The error of TLS."""
+    loses_large_packets: bool = False
+    mtu: int = 0
+    """If it does, the bytes of the largest packet that has arrived there; 0 if unknown."""
+
+    @property
+    def words(self) -> str:
+        """The outcome, for a message."""
+        return self.detail or WORDS.get(self.outcome, "unknown")
+
+
+@dataclass(frozen=True)
+class Network:
+    """The links of a node, and what is needed to judge the links of other nodes to it."""
+
+    links: tuple[Link, ...] = ()
+    host: str = ""
+    """Its advertised name or address; empty if nothing was probed."""
+    addresses: tuple[str, ...] = ()
+    """What `host` resolves to on the node itself."""
+    ports: tuple[int, ...] = ()
+    """Its peer port and its client port."""
+    serving: tuple[int, ...] = ()
+    """Those on which its etcd listens, unless it has only just started."""
+    is_listed: bool = False
+    """Whether the links follow its etcd's member list. Otherwise their ports may not be in use."""
+    is_isolated: bool = False
+    """Whether it reaches no other peer port, and its etcd has no leader."""
+    lacks_address: bool = False
+    """Whether it is isolated, and no interface has the address that its etcd binds to."""
+    connected: tuple[str, ...] = ()
+    """If a link is blocked, the members to which its etcd still has an older connection."""
+    is_preflight: bool = False

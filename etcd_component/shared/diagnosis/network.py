@@ -1,0 +1,148 @@
+"""The causes that the links between the nodes show. Pure.
+
+A machine that is off looks like a firewall that drops, and a stopped etcd like one that resets. So
+a failed link is a fault only with evidence that its other end is there.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.diagnosis import links
+from etcd_component.shared.diagnosis import network_causes as causes
+from etcd_component.shared.diagnosis.network_causes import Fault
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from etcd_component.shared.diagnosis.cause import Cause
+    from etcd_component.shared.diagnosis.links import Link, Network
+    from etcd_component.shared.diagnosis.readings import Readings
+
+    _Kind = Callable[[str, Sequence[Fault]], Cause]
+
+
+def rule(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+    """The causes in the network. A preflight only warns: the other machines may not be ready."""
+    networks = {name: readings.network for name, readings in nodes.items()}
+    is_preflight = any(each.is_preflight for each in networks.values())
+    for cause in causes_in(networks):
+        yield replace(cause, is_note=True) if is_preflight else cause
+
+
+def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
+    """One cause for each kind of fault, and for each machine on which to look for it."""
+    faults = dict(_faults(networks))
+    for name, network in networks.items():
+        if network.is_isolated and (cut := _cut_of(name, networks, faults)):
+            proven = [each for each in cut if faults[each] is not causes.silent]
+            faults = {each: kind for each, kind in faults.items() if each not in cut}
+            if network.lacks_address:
+                yield causes.lost_address(name, network.host)
+            elif proven:
+                yield causes.cut_off(name, proven)
+            else:
+                # A member that does not run has another reason to fail.
+                yield replace(causes.cut_off_or_alone(name, cut), is_note=not network.is_listed)
+    yield from _grouped(faults)
+
+
+def causes_among_running(name: str, failed: Sequence[Link]) -> list[Cause]:
+    """The causes of one member's failed links to members that are known to serve."""
+    faults = {Fault(name, link): _of_itself(link) or causes.closed_port for link in failed}
+    return [*_grouped(faults)]
+
+
+def _grouped(faults: Mapping[Fault, _Kind]) -> Iterator[Cause]:
+    groups: dict[tuple[_Kind, str], list[Fault]] = {}
+    for fault, kind in faults.items():
+        alike = [each for each in faults if faults[each] is kind]
+        groups.setdefault((kind, _place(kind, fault, alike)), []).append(fault)
+    for (kind, name), group in groups.items():
+        yield kind(name, group)
+
+
+def broken_pairs(networks: Mapping[str, Network]) -> set[frozenset[str]]:
+    """The pairs of members of which at least one cannot connect to the other's peer port."""
+    return {
+        fault.ends
+        for fault, kind in _faults(networks)
+        if fault.link.is_peer_port and kind not in (causes.silent, causes.only_established)
+    }
+
+
+def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
+    for name, network in networks.items():
+        for link in network.links:
+            other = networks.get(link.name)
+            other = other if other and other.host else None
+            if other and (link.host != other.host or link.port not in other.ports):
+                continue  # The member is moving, or changing its port.
+            if kind := _kind(link, network, other):
+                yield Fault(name, link, other.addresses if other else ()), kind
+
+
+def _kind(link: Link, own: Network, other: Network | None) -> _Kind | None:
+    """What is wrong with a link. `other` is the reading at its far end, if there is one."""
+    is_expected = other or own.is_preflight or link.name in own.connected
+    if link.outcome == links.UNRESOLVED and not is_expected:
+        return causes.silent  # A cloud deletes the name with the machine.
+    # Without a listener no segment size is agreed, so TCP may never send such packets.
+    if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _of_itself(link)):
+        return kind
+    kind = _failure(link, own, other)
+    # A name may have another address inside a NAT, which matters only if the link fails.
+    is_elsewhere = other and other.addresses and link.address not in other.addresses
+    return causes.wrong_name if kind and is_elsewhere else kind
+
+
+def _of_itself(link: Link) -> _Kind | None:
+    """The kinds that need no comparison with another link."""
+    if link.loses_large_packets:
+        return causes.small_mtu
+    kinds = {links.UNRESOLVED: causes.wrong_name, links.FORBIDDEN: causes.outgoing_rule}
+    return kinds.get(link.outcome)
+
+
+def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
+    both_ports = {each.outcome for each in own.links if each.name == link.name}
+    if link.outcome in links.BLOCKED:
+        if both_ports - {links.DROPPED, links.NO_ROUTE, links.FORBIDDEN}:
+            return causes.closed_port
+        unproven = causes.only_established if link.name in own.connected else causes.silent
+        return causes.unreachable if other else unproven
+    if link.outcome == links.REFUSED:
+        has_clients = own.is_listed and link.is_peer_port and links.OPEN in both_ports
+        listens = link.port in other.serving if other else has_clients
+        return causes.closed_port if listens else None
+    if link.outcome == links.TLS_FAILED:
+        return causes.tls_failure if other is None or link.port in other.serving else None
+    return causes.foreign_listener if link.outcome == links.FOREIGN else None
+
+
+def _cut_of(
+    name: str, networks: Mapping[str, Network], faults: Mapping[Fault, _Kind]
+) -> list[Fault]:
+    """The faults around an isolated member; none if a more exact cause describes them."""
+    around = [each for each in faults if name in each.ends and len(each.ends) > 1]
+    kinds = {faults[each] for each in around}
+    if kinds == {causes.silent} or networks[name].lacks_address:
+        return around
+    callers = {each.source for each in around if each.link.is_peer_port}
+    is_unreached = all(other in callers for other, network in networks.items() if network.links)
+    return around if is_unreached and causes.wrong_name not in kinds else []
+
+
+def _place(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
+    """The member on whose machine to look: for a path, the end that most such faults share."""
+    if kind in (causes.wrong_name, causes.outgoing_rule, causes.silent):
+        return fault.source
+    if kind in (causes.closed_port, causes.foreign_listener):
+        return fault.link.name
+
+    def weight(name: str) -> tuple[int, int, str]:
+        shared = sum(name in each.ends for each in alike)
+        return shared, sum(name == each.link.name for each in alike), name
+
+    return max(fault.ends, key=weight)

@@ -1,0 +1,222 @@
+"""The words and the remedy for each kind of fault between nodes; `network` decides the kind.
+
+Each function takes the member on whose machine to look, and the faults of that kind there.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.shared.diagnosis import links
+from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.operations.operations import Trouble
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+
+class Fault(NamedTuple):
+    """A failed link of the member `source`."""
+
+    source: str
+    link: links.Link
+    expected: tuple[str, ...] = ()
+    """What the link's host resolves to on that machine itself, if known."""
+
+    @property
+    def ends(self) -> frozenset[str]:
+        """The names of both members."""
+        return frozenset((self.source, self.link.name))
+
+
+def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
+    """A member without a leader reaches no peer, and no peer reaches it."""
+    fix = _restore(name, faults)
+    outward = [each for each in faults if each.source == name] or faults
+    problem = f"{name} is cut off from its peers: {_who(outward)}"
+    remedy = by_hand(Action.MEND_NETWORK, fix, name)
+    return Cause("cut-off", problem, remedy, name, (name,), Trouble.CUT_OFF)
+
+
+def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
+    """The same, without a sign of life from any peer."""
+    problem = f"{name} is cut off from its peers, or their machines are down: {_who(faults)}"
+    fix = "restore its network or start those machines; `etcd-cluster status` tells which is needed"
+    return Cause("cut-off", problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
+
+
+def lost_address(name: str, host: str) -> Cause:
+    """A member is cut off because its machine no longer has its address."""
+    problem = f"{name} is cut off from its peers: no interface of its machine has {host}"
+    fix = Text(
+        "bring up the network interface of {name} with {address}; if the machine has a new address,"
+        " write that in its {line} instead",
+        name=name,
+        address=host,
+    )
+    return Cause("cut-off", problem, by_hand(Action.DECIDE, fix, name), name, (name,))
+
+
+def silent(name: str, faults: Sequence[Fault]) -> Cause:
+    """Nothing comes back from a machine, which may be off."""
+    listed = ", ".join(
+        f"{link.name} at {link.host} port {link.port} ({link.words})" for _, link, _ in faults
+    )
+    fix = by_hand(Action.DECIDE, f"if that machine is up, open the ports there {_how(faults)}")
+    problem = f"this machine cannot reach {listed}"
+    return Cause("peer-unreachable", problem, fix, name, is_note=True, is_one_sided=True)
+
+
+def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
+    """A firewall stops new connections to a machine that is up."""
+    fix = f"open {_ports(faults)} on {name} for the other members {_how(faults)}"
+    return _blocking("port-closed", name, faults, Action.OPEN_PORT, fix)
+
+
+def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
+    """A machine's own firewall does not let it connect."""
+    fix = (
+        f"allow outgoing connections to {_ports(faults)} in the firewall of {name}"
+        " (`nft list ruleset` or `iptables -S` shows its rules)"
+    )
+    return _blocking("port-closed", name, faults, Action.OPEN_PORT, fix)
+
+
+def unreachable(name: str, faults: Sequence[Fault]) -> Cause:
+    """Nothing comes back from a machine that is up."""
+    fix = _restore(name, faults)
+    return _blocking("peer-unreachable", name, faults, Action.MEND_NETWORK, fix)
+
+
+def only_established(name: str, faults: Sequence[Fault]) -> Cause:
+    """The same, if only etcd's connection shows that. It outlives a machine by some seconds."""
+    return replace(unreachable(name, faults), is_one_sided=True)
+
+
+def _restore(name: str, faults: Sequence[Fault]) -> str:
+    return (
+        f"restore the network between {name} and {_others(name, faults)}: routes and firewalls must"
+        f" let {_ports(faults)} through in both directions"
+    )
+
+
+def _blocking(key: str, name: str, faults: Sequence[Fault], action: Action, fix: str) -> Cause:
+    effect = "an update cannot check the members"
+    if any(each.link.is_peer_port for each in faults):
+        effect = "a member that starts may not get back into the cluster"
+    problem = f"new connections fail: {_who(faults)}, so {effect}"
+    return _cause(key, name, faults, problem, action, fix)
+
+
+def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
+    """A member's name has no address on another machine, or a different one."""
+    seen = (
+        f"{name} cannot reach {link.name}: {link.host} resolves to {link.address} on {name}, but to"
+        f" {_and(expected)} on {link.name}"
+        if link.address
+        else f"{name} cannot resolve {link.host}, the name of {link.name}"
+        for _, link, expected in faults
+    )
+    hosts = _and(each.link.host for each in faults)
+    fix = f"correct {hosts} in the DNS, or in /etc/hosts on {name}"
+    problem = "; ".join(dict.fromkeys(seen))
+    return _cause("peer-name", name, faults, problem, Action.MEND_NETWORK, fix)
+
+
+def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
+    """Small packets arrive and large ones are lost, without a message to their sender."""
+    mtu = min((each.link.mtu for each in faults if each.link.mtu), default=0)
+    lost = f"packets above {mtu} bytes" if mtu else "large packets"
+    problem = (
+        f"the path between {name} and {_others(name, faults)} drops {lost}: its MTU is lower than"
+        " that of the interfaces, so connections open and then hang"
+    )
+    if all(each.link.outcome == links.REFUSED for each in faults):
+        problem += ", unless a router or the other machine lowers TCP's segment size"
+    size = mtu or 1280
+    fix = (
+        f"raise the MTU of that path, or lower the MTU of {name} to {size}"
+        f" (`ip link set dev INTERFACE mtu {size}`, and in its network configuration)"
+    )
+    return _cause("mtu", name, faults, problem, Action.MEND_NETWORK, fix)
+
+
+def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
+    """Another program answers at a member's peer URL."""
+    link = faults[0].link
+    problem = f"another program answers in the place of {name}: {_who(faults)}"
+    fix = (
+        f"stop what holds port {link.port} on {name} (`ss -ltnp` shows it); if that is etcd, find"
+        f" the forwarding rule or the other machine that answers for {link.address}"
+    )
+    remedy = by_hand(Action.OTHER, fix, name)
+    return Cause("peer-foreign", problem, remedy, name, (name,))
+
+
+def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
+    """Only the far end knows why it has rejected a certificate."""
+    look = Text(
+        'search the journal of {names} for "rejected connection"; if it names an address that a'
+        " certificate lacks, add that to {etcd_cert_names}",
+        names=_and(each.link.name for each in faults),
+    )
+    return Cause("peer-tls", _who(faults), by_hand(Action.LOOK, look), name)
+
+
+def _cause(
+    key: str, name: str, faults: Sequence[Fault], problem: str, action: Action, fix: str
+) -> Cause:
+    ends = sorted({end for each in faults if each.link.is_peer_port for end in each.ends})
+    remedy = by_hand(action, fix, name)
+    return Cause(key, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED)
+
+
+def _who(faults: Sequence[Fault]) -> str:
+    """Who cannot reach whom, on which port, and how far the connections get."""
+    targets: dict[str, list[str]] = {}
+    for source, link, _ in faults:
+        targets.setdefault(source, []).append(link.name)
+    groups: dict[str, list[Fault]] = {}
+    for fault in faults:
+        groups.setdefault(_and(targets[fault.source]), []).append(fault)
+    return ", and ".join(
+        f"{_and(each.source for each in group)} cannot reach {names} on {_ports(group)}"
+        f" ({', '.join(sorted({each.link.words for each in group}))})"
+        for names, group in groups.items()
+    )
+
+
+def _others(name: str, faults: Sequence[Fault]) -> str:
+    return _and(end for each in faults for end in each.ends - {name} or {"itself"})
+
+
+def _ports(faults: Sequence[Fault]) -> str:
+    return _and(f"port {each.link.port}" for each in faults)
+
+
+def _and(words: Iterable[str]) -> str:
+    *first, last = sorted(set(words))
+    return f"{', '.join(first)} and {last}" if first else last
+
+
+def _how(faults: Sequence[Fault]) -> str:
+    ports = sorted({each.link.port for each in faults})
+    return (
+        f"(`{ufw_command(ports)}`, or `{firewalld_command(ports)}`, and in the cloud's security"
+        " group)"
+    )
+
+
+def ufw_command(ports: Sequence[int]) -> str:
+    """The command that opens these TCP ports in ufw."""
+    return f"ufw allow {','.join(map(str, ports))}/tcp"
+
+
+def firewalld_command(ports: Sequence[int]) -> str:
+    """The command that opens these TCP ports in firewalld, now and after a reload."""
+    added = " ".join(f"--add-port={port}/tcp" for port in ports)
+    # A reload would drop all rules that are not permanent, perhaps also the one for SSH.
+    return f"firewall-cmd {added} && firewall-cmd --permanent {added}"

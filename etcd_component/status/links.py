@@ -1,0 +1,44 @@
+"""Which of the nodes' links count in a report, and which voters they leave to rely on. Pure."""
+
+from dataclasses import replace
+from hashlib import sha256
+from itertools import combinations
+
+from etcd_component.shared.diagnosis.links import TLS_FAILED, Network
+from etcd_component.shared.diagnosis.network import broken_pairs
+from etcd_component.status.results import Row
+
+
+def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
+    """The readings by instance, without links whose failure another finding explains."""
+    members = [row for row in rows if not (row.is_unlisted or (row.facts and row.facts.is_fenced))]
+    names = {row.name for row in members}
+    certified = {row.name for row in members if _has_sound_certificates(row)}
+
+    def counted(name: str, network: Network) -> Network:
+        kept = (
+            link
+            for link in network.links
+            if {name, link.name} <= (certified if link.outcome == TLS_FAILED else names)
+        )
+        return replace(network, links=tuple(kept))
+
+    return {row.name: counted(row.name, row.facts.readings.network) for row in rows if row.facts}
+
+
+def _has_sound_certificates(row: Row) -> bool:
+    files, facts = row.declared.files if row.declared else None, row.facts
+    if files is None or facts is None or row.observed.error:
+        return False
+    declared = [sha256(text.encode()).hexdigest() for text in (files.ca, files.certificate)]
+    is_as_declared = [facts.ca, facts.certificate, facts.revoked] == [*declared, files.revoked]
+    return is_as_declared and facts.runs_the_files
+
+
+def unreliable_voters(rows: tuple[Row, ...]) -> frozenset[str]:
+    """The fewest healthy voters without which the rest can all connect to each other."""
+    healthy = {row.name for row in rows if row.observed.is_voter and row.observed.healthy}
+    pairs = [pair for pair in broken_pairs(networks(rows)) if pair <= healthy]
+    names = sorted({name for pair in pairs for name in pair})
+    choices = (frozenset(each) for n in range(len(names) + 1) for each in combinations(names, n))
+    return next(choice for choice in choices if all(choice & pair for pair in pairs))

@@ -1,0 +1,116 @@
+"""Faults between nodes, as the preflight, a step and the nodes' facts name them."""
+
+import pytest
+
+from dev.nodes import network_faults as faults
+from etcd_component.shared.diagnosis import network
+from etcd_component.status.facts import parse
+from tests.node.members import credentials, eventually, in_parallel
+
+pytestmark = pytest.mark.feature("status")
+
+
+def networks(members, *seqs):
+    seqs = seqs or members.seqs
+    facts = in_parallel(lambda seq: parse(members.run(seq, "facts").stdout), seqs)
+    return {f"etcd-{seq}": each.readings.network for seq, each in zip(seqs, facts, strict=True)}
+
+
+def causes(members, *seqs):
+    """The lines of the causes that the status would have."""
+    found = network.causes_in(networks(members, *seqs))
+    return "\n".join(f"{each.key} {each.line}" for each in found if not each.is_one_sided)
+
+
+def test_closed_port_and_mtu_are_named_and_nothing_restarts(cluster, nodes):
+    three = cluster(3)
+    three.prepare_all()
+    peers = ("--peers", three.urls([2, 3]))
+    assert "MTU" not in three.preflight(*peers)[1]
+    with faults.small_mtu(nodes, 12):
+        assert "etcd-3 and etcd-1 drops packets above 1400 bytes" in three.preflight(*peers)[1]
+    in_parallel(lambda seq: three.join(seq, founders=three.seqs), three.seqs)
+    in_parallel(three.rollout, three.seqs)
+    assert causes(three) == ""
+
+    three.change(snapshot_count=9998)
+    pids = three.pids()
+    with faults.closed_port(nodes, 12):
+        assert "etcd-1 and etcd-2 cannot reach etcd-3 on port 2380" in causes(three)
+        assert "Fix: open port 2380 on etcd-3" in three.rollout(1, check=False).stderr
+    assert three.pids() == pids
+
+
+@pytest.mark.slow
+def test_probes_leave_no_line_in_the_log(three):
+    count = "journalctl -u etcd | grep -ciE 'rejected conn|http' || true"
+    eventually("etcd has settled", lambda: networks(three, 2)["etcd-2"].serving)
+    before = three.shell(2, count)
+    assert {link.outcome for link in networks(three, 1)["etcd-1"].links} == {"answered", "open"}
+    assert three.shell(2, count) == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rule", "words"),
+    [
+        ({"how": faults.DROP}, "etcd-3 on port 2380 (no reply)"),
+        ({"how": faults.REJECT}, "etcd-3 on port 2380 (rejected by a firewall)"),
+        ({"how": faults.PROHIBIT}, "etcd-3 on port 2380 (rejected by a firewall)"),
+        ({"how": faults.RESET}, "etcd-3 on port 2380 (connection refused)"),
+        ({"port": 2379}, "etcd-3 on port 2379"),
+        ({"how": faults.DROP, "outgoing": True}, "etcd-1 and etcd-2 on port 2380 (blocked by an"),
+    ],
+)
+def test_each_kind_of_rule_is_one_cause(three, lab, rule, words):
+    eventually("etcd has settled", lambda: networks(three, 3)["etcd-3"].serving)
+    with faults.closed_port(lab, 12, **rule):
+        (line,) = causes(three).splitlines()
+    assert line.startswith("port-closed etcd-3: ")
+    assert f"cannot reach {words}" in line
+
+
+@pytest.mark.slow
+def test_cut_off_member_is_told_from_stopped_and_dead_ones(cluster, nodes):
+    three = cluster(3).bootstrap(access=True)
+    three.waits = {"login": 0}
+    nodes.cut(12, peers=True)
+    failed = three.run(3, "place-leader", "--voter", "etcd-3", stdin=credentials(), check=False)
+    assert "etcd-3 is cut off from its peers" in failed.stderr
+    (line,) = causes(three).splitlines()
+    assert "etcd-3 is cut off from its peers: " in line
+    assert causes(three, 1, 2) == ""
+    nodes.heal(12)
+    three.stop(3)
+    assert causes(three) == ""
+
+
+@pytest.mark.slow
+def test_mtu_is_named_at_both_ends_and_its_remedy_ends_it(cluster, nodes):
+    three = cluster(3).bootstrap()
+    with faults.small_mtu(nodes, 12):
+        (line,) = causes(three).splitlines()
+        assert line.startswith("mtu etcd-3: ")
+        assert "above 1400 bytes" in line
+        assert "MTU" in causes(three, 3)
+        with faults.interface(nodes, 12, "link set eth0 mtu 1400", "link set eth0 mtu 1500"):
+            assert causes(three) == ""
+
+
+@pytest.mark.slow
+def test_preflight_names_the_same_over_ipv6(cluster, nodes):
+    two = cluster(2)
+    two.send_program(1)
+
+    def address(node):
+        words = f"fd00:e7cd::{node}/64 dev eth0"
+        return faults.interface(nodes, node, f"address add {words} nodad", f"address del {words}")
+
+    def preflight(*rules):
+        with faults.rules(nodes, 11, *rules, ipv6=True):
+            return two.preflight("--peers", "etcd-2=https://[fd00:e7cd::11]:2380")[1]
+
+    with address(10), address(11):
+        eventually("the addresses work", lambda: "etcd-2" not in preflight(), 10)
+        assert "port 2380 (rejected by a" in preflight("INPUT -p tcp --dport 2380 -j REJECT")
+        assert "above 1400 bytes" in preflight("INPUT -m length --length 1401:65535 -j DROP")
