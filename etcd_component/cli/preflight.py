@@ -14,7 +14,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.observe import refused_updates
+from etcd_component.observe import occupants, refused_updates
 from etcd_component.observe.adoption import inspected
 from etcd_component.plan import adoption, adoption_refusals, refused_edits, restore
 from etcd_component.plan.refusals import expected_problems, refusals
@@ -57,7 +57,12 @@ def _review(previous: StackRecord, configuration: Configuration) -> None:
     clusters = configuration.clusters
     errors = previous.available and (
         refused_edits.overriding(previous, clusters)
-        or refused_updates.errors(previous, configuration, concerned=previous)
+        or refused_updates.errors(
+            previous,
+            configuration,
+            concerned=previous,
+            occupants=occupants.observed(previous, clusters),
+        )
         or refusals(previous, clusters, expected_problems)
     )
     if errors:

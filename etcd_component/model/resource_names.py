@@ -70,6 +70,8 @@ Record = Literal[
 """A value that is remembered about a cluster."""
 
 
+LOST_DATA: Final = "left alone"
+"""The end of the name of a lost instance's data directory."""
 MONITOR: Final = "monitor"
 
 

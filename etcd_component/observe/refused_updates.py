@@ -1,4 +1,4 @@
-"""What a preview, an update and `etcd-cluster preflight` refuse before any machine is asked."""
+"""What a preview, an update and `etcd-cluster preflight` refuse before the machines are checked."""
 
 from etcd_component.inventory import Configuration
 from etcd_component.model.errors import ConfigurationError
@@ -13,6 +13,7 @@ def errors(
     configuration: Configuration,
     *,
     concerned: StackRecord,
+    occupants: removals.Occupants,
     whole_stack: bool = True,
     with_restore: bool = True,
 ) -> list[ConfigurationError]:
@@ -23,7 +24,7 @@ def errors(
     clusters = configuration.clusters
     restoring = clusters if with_restore else ()
     return [
-        *removals.refusals(concerned, clusters, whole_stack=whole_stack),
+        *removals.refusals(concerned, clusters, whole_stack=whole_stack, occupants=occupants),
         *migration.refusals(concerned, clusters, configuration.monitor, whole_stack=whole_stack),
         *refused_edits.of_updates(previous, clusters),
         *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),

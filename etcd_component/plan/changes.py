@@ -49,7 +49,7 @@ def planned_changes(previous: ClusterRecord, cluster: Cluster) -> PlannedChanges
         cluster.settings.version,
         restarts=[name for name, each in members.items() if restarts(previous, cluster, *each)],
         joins=[instance.name for instance in previous.joining(cluster)],
-        leaves=previous.leaving(cluster),
+        leaves=[name for name in previous.leaving(cluster) if not previous.of(name).stays_member],
         quota=cluster.settings.quota_bytes,
         restores=restore.pending(previous, cluster) is not None,
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),

@@ -119,7 +119,8 @@ def refusal(
     return ConfigurationError(
         location,
         Text(
-            "{name} is a member on {former} and cannot be moved to {location}: {reason}",
+            "according to the state, {name} is a member on {former} and cannot be moved to"
+            " {location}: {reason}",
             name=name,
             former=former,
             location=location,

@@ -47,16 +47,16 @@ def refusal(
     if address != location and not has_moved:
         return ConfigurationError(
             location,
-            f"{name} is a member on {address} and cannot be moved to {location} while the state"
-            " is unknown, or has it as lost",
+            f"according to its record, {name} is a member on {address} and cannot be moved to"
+            f" {location} while the state is unknown, or has it as lost",
             Text("restore its address, or give this machine a new {etcd_seq}"),
         )
     if data_dir != instance.data_dir:
         return ConfigurationError(
             location,
             Text(
-                "{name} has its data in {data_dir}, and {etcd_data} cannot move it to"
-                " {instance_data_dir}",
+                "according to the state, {name} has its data in {data_dir}, and {etcd_data} cannot"
+                " move it to {instance_data_dir}",
                 name=name,
                 data_dir=data_dir,
                 instance_data_dir=instance.data_dir,
@@ -71,7 +71,8 @@ def refusal(
     if role == "voter" and instance.learner:
         return ConfigurationError(
             location,
-            f"{name} is a voter, and etcd cannot demote a voter to a learner",
+            f"according to the state, {name} is a voter, and etcd cannot demote a voter to a"
+            " learner",
             Text(
                 "remove {etcd_learner} from its {line}; or delete the {line} of {location}, run"
                 " `pulumi up`, and add it again with a new {etcd_seq}",

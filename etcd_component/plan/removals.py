@@ -5,6 +5,7 @@ A renamed cluster is for Pulumi one that is destroyed and another that is new.
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
+from types import MappingProxyType
 
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
@@ -15,6 +16,27 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 
+Occupants = Mapping[tuple[str, str], str]
+"""The instance of this stack that a machine was seen to hold, by cluster and address."""
+NOT_ASKED: Occupants = MappingProxyType({})
+
+
+def contested(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Instance]:
+    """The new instances at an address where the state has a member that they would displace."""
+    leaving = _holders(undeclared(previous, clusters))
+    found = []
+    for cluster in clusters:
+        record = previous.cluster(cluster.name)
+        taken = {*leaving, *_holders(record.instances.values())}
+        found += [each for each in record.joining(cluster) if each.node.address in taken]
+    return found
+
+
+def successor(recorded: InstanceRecord, occupants: Occupants) -> str:
+    """The instance that was seen on its machine in its place; empty if none was."""
+    seen = occupants.get((recorded.cluster, recorded.address), "")
+    return "" if seen == recorded.name else seen
+
 
 def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
     """The instances of the last update that are missing from the inventory."""
@@ -23,25 +45,31 @@ def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Insta
 
 
 def refusals(
-    previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool = True
+    previous: StackRecord,
+    clusters: Sequence[Cluster],
+    *,
+    whole_stack: bool = True,
+    occupants: Occupants = NOT_ASKED,
 ) -> list[ConfigurationError]:
     """An error for each member or cluster that is renamed, moved, or removed though protected.
 
     Without `whole_stack`, the program may have other clusters and resources.
     """
     errors = [
-        *_renumbered(previous, clusters),
+        *_renumbered(previous, clusters, occupants),
         *_renamed(previous, clusters, whole_stack=whole_stack),
-        *_moved(previous, clusters),
+        *_moved(previous, clusters, occupants),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
     refused = {error.location for error in errors}
     errors += origin.refusals(previous, clusters, refused)
-    errors += _protected(previous, clusters, refused)
+    errors += _protected(previous, clusters, refused, occupants)
     return errors
 
 
-def _renumbered(previous: StackRecord, clusters: Iterable[Cluster]) -> Iterable[ConfigurationError]:
+def _renumbered(
+    previous: StackRecord, clusters: Iterable[Cluster], occupants: Occupants
+) -> Iterable[ConfigurationError]:
     """A new number for an address that is another member of the same cluster."""
     for cluster in clusters:
         record = previous.cluster(cluster.name)
@@ -49,23 +77,32 @@ def _renumbered(previous: StackRecord, clusters: Iterable[Cluster]) -> Iterable[
         moving = [each.name for each in cluster.instances if record.moves(each)]
         for instance in cluster.instances:
             holder = holders.get(instance.node.address)
-            if holder is None or holder.name == instance.name:
+            seen = occupants.get((cluster.name, instance.node.address), "")
+            if holder is None or instance.name in {holder.name, seen}:
                 continue
             advice = ""
             if holder.name in moving:
                 if _may_be_another_machine(record, holder, instance):
                     continue
                 advice = f"; if {holder.name} has moved, delete this address from known_hosts"
+            held = f"this machine is {seen}"
+            if not seen:
+                held = f"according to the state, this machine is {holder.name}"
+            if not seen and instance.name not in record.members:
+                advice += (
+                    f". If the state is outdated and the machine holds {instance.name}, `pulumi up"
+                    " --skip-preview` accepts that once it can log in there"
+                )
             yield ConfigurationError(
                 holder.address,
-                f"this machine is {holder.name}, a member of cluster {cluster.name}, and not"
+                f"{held}, a member of cluster {cluster.name}, and not"
                 f" {instance.name}; the number of a member cannot change, since that would remove"
                 " it together with its data",
                 Text(
                     "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
                     " its {line}, run `pulumi up`, then add it again with"
                     " {etcd_seq:{new}}",
-                    seq=holder.seq,
+                    seq=record.of(seen or holder.name).seq,
                     new=instance.seq,
                 )
                 + advice,
@@ -120,7 +157,9 @@ def _renamed(
             )
 
 
-def _moved(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
+def _moved(
+    previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
+) -> Iterable[ConfigurationError]:
     """A machine that would move from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _holders(undeclared(previous, clusters))
@@ -130,19 +169,22 @@ def _moved(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Confi
             holder = leaving.get(instance.node.address)
             if holder is None or holder.cluster == cluster.name or instance.name in members:
                 continue
+            if occupants.get((cluster.name, holder.address)) == instance.name:
+                continue  # The state is older than the move.
             if holder.cluster in missing and not members:
                 continue  # Refused as a renamed cluster.
             yield ConfigurationError(
                 holder.address,
-                f"this machine is {holder.name}, a member of cluster {holder.cluster}, and cannot"
-                f" become {instance.name} of cluster {cluster.name} in one update",
+                f"according to the state, this machine is {holder.name}, a member of cluster"
+                f" {holder.cluster}, and cannot become {instance.name} of cluster {cluster.name} in"
+                " one update",
                 f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi up`,"
                 f" then add {instance.name}",
             )
 
 
 def _protected(
-    previous: StackRecord, clusters: Sequence[Cluster], refused: set[str]
+    previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
 ) -> Iterable[ConfigurationError]:
     """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
     missing = _missing_clusters(previous, clusters)
@@ -152,6 +194,15 @@ def _protected(
         if f"cluster {name}" in refused or not protected or addresses & refused:
             continue
         names = join_words([instance.name for instance in protected])
+        if all(successor(each, occupants) for each in protected):
+            # No update can lift it: their machines refuse the steps of these instances.
+            yield ConfigurationError(
+                f"cluster {name}",
+                f"the state is older than the replacement of {names}, and protects it",
+                "import the newest state; or run `pulumi state unprotect --all` and then `pulumi"
+                " up`, which protects the present members again",
+            )
+            continue
         subject = "the cluster" if name in missing else names
         verb = "is" if name in missing or len(protected) == 1 else "are"
         option = previous.cluster(name).has_protect_option

@@ -13,6 +13,7 @@ from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.results import Report
+from etcd_component.status.unrecorded_members import OTHER_MEMBER
 
 
 def remark(previous: ClusterRecord, cluster: Cluster, report: Report) -> str:
@@ -50,6 +51,11 @@ def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterato
         ],
         "<has|have> left already": [
             row.name for row in report.rows if row.name in step.leaves and row.is_unlisted
+        ],
+        "<is|are> no longer on <its machine|their machines>, so nothing is removed there": [
+            each.member
+            for each in report.findings
+            if each.key == OTHER_MEMBER and each.member in step.leaves
         ],
         "<has|have> rejoined already, and keep<s|> <its|their> data": [
             each.name

@@ -3,14 +3,14 @@
 Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan.removals import by_cluster, undeclared
-from etcd_component.preview import left_behind
+from etcd_component.plan.removals import NOT_ASKED, Occupants, by_cluster, successor, undeclared
+from etcd_component.preview import left_behind, retained
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
@@ -21,6 +21,7 @@ def leaving(
     previous: StackRecord,
     clusters: Sequence[Cluster] = (),
     handed_back: Mapping[str, bool] = MappingProxyType({}),
+    occupants: Occupants = NOT_ASKED,
 ) -> Iterator[str]:
     """The removed members, and whether their data is deleted: a sentence for each cluster.
 
@@ -29,7 +30,18 @@ def leaving(
     """
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
-        contacted = [each for each in instances if each.is_installed]
+        installed = [each for each in instances if each.is_installed]
+        yield from replaced(installed, occupants)
+        contacted = [each for each in installed if not successor(each, occupants)]
+        cluster = next((each for each in clusters if each.name == name), None)
+        whole = cluster is None
+        if kept := [each for each in contacted if (each.retained if whole else each.stays_member)]:
+            contacted = [each for each in contacted if each not in kept]
+            yield (
+                retained.of_members(previous.cluster(name), cluster, kept)
+                if cluster
+                else retained.of_cluster(name, kept)
+            )
         returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(
@@ -43,12 +55,11 @@ def leaving(
                 " only; <it keeps|they keep> running with <its|their> data",
             )
         if removed := [each for each in others if each not in gone]:
-            whole = all(each.name != name for each in clusters)
             clauses = [*_removal(name, removed, whole=whole)]
             unasked = {each.name for each in removed} - handed_back.keys()
             if whole and unasked & {*previous.cluster(name).adoption.from_other_tool}:
                 clauses.append("only members that were handed back keep running with their data")
-            yield join("; ", clauses)
+            yield join("; ", [*clauses, *retained.if_deleted_with(removed)])
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _named(lost),
@@ -58,8 +69,18 @@ def leaving(
                     name=name,
                 ),
             )
-        if all(each.name != name for each in clusters):
+        if whole:
             yield from left_behind.of_destroy(previous.cluster(name))
+
+
+def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Iterator[str]:
+    """A sentence for each of these instances whose machine was seen to hold another one."""
+    for instance in instances:
+        if other := successor(instance, occupants):
+            yield (
+                f"{instance.located} is removed from the state only, which is older than the"
+                f" cluster: its machine holds {other}, which stays there with its data"
+            )
 
 
 def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) -> Iterator[str]:
@@ -68,6 +89,9 @@ def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) ->
         yield f"cluster {cluster} is destroyed: {sentence(_named(removed), 'stop<s|>')}"
     else:
         yield sentence(_named(removed), f"leave<s|> cluster {cluster}")
+    if kept := [each for each in removed if each.retained]:
+        yield f"{_data(kept)} is kept, and nothing is uninstalled (retain_on_delete)"
+        removed = [each for each in removed if not each.retained]
     if deleted := [each for each in removed if each.removes_data]:
         yield Text("{data} is deleted ({etcd_rm_data})", data=_data(deleted))
     if kept := [each for each in removed if not each.removes_data]:
@@ -105,4 +129,4 @@ def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[s
 
 
 def _named(instances: Sequence[InstanceRecord]) -> list[str]:
-    return [f"{instance.name} ({instance.address or 'address unknown'})" for instance in instances]
+    return [instance.located for instance in instances]

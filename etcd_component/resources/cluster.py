@@ -158,6 +158,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
                 review = UpdateReview(Configuration((model,), ())).perform()
             (model,) = review.configuration.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
+        self._is_retained = bool(opts.retain_on_delete)
         if model is None:
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))
@@ -165,7 +166,11 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
             self._resources = ClusterResources(
-                self, self._with_options(model), previous.cluster(name), {}
+                self,
+                self._with_options(model),
+                previous.cluster(name),
+                {},
+                is_retained=self._is_retained,
             )
             self._add_finished(name, self._resources.settled)
             self._complete(self._resources, review)
@@ -215,7 +220,9 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             f"{name}-{seq}": Sources(arguments.needed_by(at), arguments.is_output(f"{at}.address"))
             for seq, at in places.items()
         }
-        resources = ClusterResources(self, model, previous.cluster(model.name), sources)
+        resources = ClusterResources(
+            self, model, previous.cluster(model.name), sources, is_retained=self._is_retained
+        )
         self._complete(resources, review)
         return resources
 
@@ -279,7 +286,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
                 "endpoints": masked(resources.endpoints),
                 "desired": resources.desired.apply(lambda known: derived(str(known), known)),
                 "backup_key": key and pulumi.Output.secret(masked([key.recipient, key.identity])),
-                "options": _options(model, protect=bool(self._protect)),
+                "options": _options(model, protect=bool(self._protect), retain=self._is_retained),
             }
         )
 
@@ -302,15 +309,16 @@ def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     return secrets and attribute not in {"endpoints", "client_urls", "members"}
 
 
-def _options(model: Cluster, *, protect: bool) -> dict[str, list[str]]:
+def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[str]]:
     """The names of resources by the option that they have; see `state.reading`."""
     lost = [each.name for each in model.instances if each.lost]
+    retained = [model.name, *lost] if retain else lost
     guarded = [
         *([model.name] if protect else []),
         resource_names.safeguard(model.name),
         *(resource_names.of_step(each.name, "member") for each in model.present),
     ]
-    return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": lost}
+    return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": retained}
 
 
 def by_cluster(outputs: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:

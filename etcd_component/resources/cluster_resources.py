@@ -57,9 +57,12 @@ class ClusterResources:
         args: Cluster,
         previous: ClusterRecord,
         sources: Mapping[str, Sources],
+        *,
+        is_retained: bool = False,
     ) -> None:
         """`sources` are by instance name; a cluster from an inventory has none."""
         self._previous = previous
+        self._is_retained = is_retained
         self.model = args
         self.members = args.member_addresses
         # An inherited `protect` would also forbid renewals and the removal of users.
@@ -135,7 +138,9 @@ class ClusterResources:
         )
         self.root_password = root.password
         restored = restore.number(self._previous, self.model)
-        return ClusterContext(self.model, self._previous, pki, self._owner, root, now, restored)
+        return ClusterContext(
+            self.model, self._previous, pki, self._owner, root, now, restored, self._is_retained
+        )
 
     def _create_instances(self, sources: Mapping[str, Sources]) -> dict[str, Instance]:
         """Prepare all nodes, and remove the members that would block a join.
@@ -336,7 +341,8 @@ class ClusterResources:
         cluster = self.model
         kept = f"{cluster.name}: a destroy keeps one in {FINAL_SNAPSHOTS} on each node"
         omitted = f"{cluster.name}: a destroy takes none"
-        name, other = (kept, omitted) if cluster.settings.keeps_final_snapshot else (omitted, kept)
+        takes_one = cluster.settings.keeps_final_snapshot and not self._is_retained
+        name, other = (kept, omitted) if takes_one else (omitted, kept)
         opts = self._protected.merge(pulumi.ResourceOptions(aliases=[pulumi.Alias(name=other)]))
         pulumi.ComponentResource(resource_types.FINAL_SNAPSHOT, name, None, opts)
 

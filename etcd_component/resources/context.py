@@ -28,6 +28,8 @@ class ClusterContext:
     """See `clock.read`."""
     restored: int
     """The number of the last restore, wanted or done."""
+    is_retained: bool
+    """Whether the cluster was given `retain_on_delete`."""
 
     @property
     def owner(self) -> pulumi.Output[str]:

@@ -69,6 +69,7 @@ class Monitor(pulumi.ComponentResource):
         opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
         super().__init__(resource_types.MONITOR, name, None, opts)
+        self._is_retained = bool(opts.retain_on_delete)
         self._sources: list[pulumi.Resource] = []
         self._pending: asyncio.Future[Configuration] | None = None
         clusters = [cluster.registered for cluster in args.clusters]
@@ -130,7 +131,7 @@ class Monitor(pulumi.ComponentResource):
         ]
         self._serve(config, installed)
         lost = [resource_names.of_step(self._name, "node")] if model.lost else []
-        options = {"retainOnDelete": lost}
+        options = {"retainOnDelete": [name, *lost] if self._is_retained else lost}
         self.register_outputs({"format": formats.CURRENT, "url": model.url, "options": options})
 
     @property

@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import outdated_logins, refused_updates
+from etcd_component.observe import occupants, outdated_logins, refused_updates
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan import (
     absent,
@@ -34,8 +34,9 @@ from etcd_component.plan import (
 )
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
+from etcd_component.plan.removals import NOT_ASKED
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import already_done, dependents, left_behind, removals, zones
+from etcd_component.preview import already_done, dependents, left_behind, removals, retained, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import planned
@@ -75,11 +76,17 @@ class UpdateReview:
         self._run, self._whole_stack, self._words = run.current(), whole_stack, words
         self._previous = self._run.previous
         self._observed = Observed(configuration)
+        self._occupants = NOT_ASKED
 
     @property
     def configuration(self) -> Configuration:
         """What to register, with all that `perform` has found."""
         return self._observed.configuration
+
+    @property
+    def _may_connect(self) -> bool:
+        asks = self.configuration.drift or not pulumi.runtime.is_dry_run()
+        return asks and not (self.configuration.placeholders or sdk.is_mocked())
 
     def perform(self) -> Self:
         """Refuse unsafe changes, ask the machines, and show what changes.
@@ -87,6 +94,8 @@ class UpdateReview:
         Raises InvalidInventory, and RunError if a machine hangs.
         """
         self._complete_from_state()
+        if self._may_connect:
+            self._occupants = occupants.observed(self._concerned(), self.configuration.clusters)
         self._refuse()
         if not (self.configuration.placeholders or sdk.is_mocked()):
             self._observed = observe(self.configuration, self._run, self._warn, self._words)
@@ -131,8 +140,9 @@ class UpdateReview:
             finished.apply(partial(self._warn_of_drift, self._observed.drift))
         if not self._whole_stack and self._undeclared():
             finished.apply(self._warn_of_undeclared)
-        asks = self.configuration.drift or not pulumi.runtime.is_dry_run()
-        if asks and not (self.configuration.placeholders or sdk.is_mocked()):
+        if self._previous.retained:
+            finished.apply(self._warn_of_retained)
+        if self._may_connect:
             finished.apply(self._refuse_outdated_logins)
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
@@ -143,6 +153,11 @@ class UpdateReview:
 
     def _warn(self, text: str) -> None:
         display.warn(self._words(text))
+
+    def _warn_of_retained(self, _: object) -> None:
+        for cluster in self.configuration.clusters:
+            for warning in retained.warnings(self._previous, cluster, self._run.commands):
+                self._warn(warning)
 
     async def _warn_of_drift(self, observer: DriftObserver, _: object) -> Any:
         """Show the drift once the nodes have answered."""
@@ -224,6 +239,7 @@ class UpdateReview:
                 previous,
                 self.configuration,
                 concerned=self._concerned(),
+                occupants=self._occupants,
                 whole_stack=self._whole_stack,
                 # Mocks have neither the snapshot nor the past that a restore refers to.
                 with_restore=bool(previous.resources) or not sdk.is_mocked(),
@@ -251,7 +267,7 @@ class UpdateReview:
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
         previous, clusters = self._previous, self.configuration.clusters
-        leaving = [*removals.leaving(self._concerned(), clusters)]
+        leaving = [*removals.leaving(self._concerned(), clusters, occupants=self._occupants)]
         if not pulumi.runtime.is_dry_run():
             for sentence in leaving:
                 self._warn(sentence)
@@ -345,9 +361,9 @@ def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     if minor_of(kept.version) != settings.minor or not kept.checksums:
         raise display.run_error(
             Text(
-                "cluster {name} runs etcd {version}, but was loaded with the default,"
-                " {settings_version}. Set {etcd_version}, or call etcd_component.load in the"
-                " program",
+                "according to the state, cluster {name} runs etcd {version}, but was loaded with"
+                " the default, {settings_version}. Set {etcd_version}, or call etcd_component.load"
+                " in the program",
                 name=cluster.name,
                 version=kept.version,
                 settings_version=settings.version,

@@ -35,6 +35,8 @@ class Command:
     """The secret inputs in plain text; empty if they cannot be decrypted."""
     retain_on_delete: bool = False
     """Whether its removal runs nothing on the node."""
+    deleted_with: str = ""
+    """The name of the resource with whose deletion it runs nothing either."""
 
     @cached_property
     def result(self) -> Result:
@@ -155,15 +157,33 @@ class LastUpdate:
         outputs = self.outputs.get((resource_types.CLUSTER, cluster), {})
         return "desired" in outputs and "format" not in outputs
 
-    def is_retained(self, cluster: str, instance: str) -> bool:
-        """Whether an instance itself has `retain_on_delete`, as `etcd_lost` gives it."""
-        if not self.exported[resource_types.INSTANCE, instance].get("retainOnDelete"):
+    def is_lost(self, cluster: str, instance: str) -> bool:
+        """Whether an instance has `retain_on_delete` from `etcd_lost`, and not from the program."""
+        if not self._is_retained(resource_types.INSTANCE, instance):
             return False
-        # All instances inherit the option from a cluster that has it.
-        if self.exported.get((resource_types.CLUSTER, cluster), {}).get("retainOnDelete"):
-            options = self.output(resource_types.CLUSTER, cluster, "options") or {}
-            return instance in options.get("retainOnDelete", ())
-        return True
+        # If a transform has set the option, a child has inherited it without being marked lost.
+        kind = resource_types.DATA_DIRECTORY
+        is_transformed = any(
+            self._is_retained(kind, name) and not name.endswith(resource_names.LOST_DATA)
+            for name in self.names(kind, f"{instance}: ")
+        )
+        if self._is_retained(resource_types.CLUSTER, cluster):
+            return not self.inherits_retention(resource_types.CLUSTER, cluster, instance)
+        return not is_transformed
+
+    def inherits_retention(self, kind: str, component: str, name: str) -> bool:
+        """Whether a resource has `retain_on_delete` only because its cluster or monitor has it."""
+        options = self.output(kind, component, "options") or {}
+        return self._is_retained(kind, component) and name not in options.get("retainOnDelete", ())
+
+    def retains(self, kind: str, component: str, command: Command | None) -> bool:
+        """Whether Pulumi would skip the deletion of a Command of that cluster or monitor."""
+        # Without an export, only the component's own option is known.
+        is_inherited = not self.order and self._is_retained(kind, component)
+        return command is not None and (command.retain_on_delete or is_inherited)
+
+    def _is_retained(self, kind: str, name: str) -> bool:
+        return bool(self.exported.get((kind, name), {}).get("retainOnDelete"))
 
     def is_protected(self, kind: str, name: str) -> bool:
         """Whether the engine refuses to delete the resource of that type and logical name."""
@@ -247,6 +267,7 @@ def _command(name: str, resource: Mapping[str, Any]) -> Command:
         stdout if isinstance(stdout, str) else "",
         {key: revealed(value) for key, value in inputs.items() if is_revealed(value)},
         retain_on_delete=bool(resource.get("retainOnDelete")),
+        deleted_with=resource_names.of_urn(resource.get("deletedWith") or ""),
     )
 
 

@@ -26,7 +26,7 @@ from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
 """Limit of the export."""
-_OPTIONS: Final = ("protect", "retainOnDelete", "taint")
+_OPTIONS: Final = ("protect", "retainOnDelete", "deletedWith", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
 

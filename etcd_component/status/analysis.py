@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Remedy
 from etcd_component.etcd_api.members import Member as ListedMember
+from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
@@ -23,6 +24,7 @@ from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Repo
 from etcd_component.status.situation import admitted, situation_of
 from etcd_component.status.symptoms import causes_first
 from etcd_component.status.unfinished import with_unfinished
+from etcd_component.status.unrecorded_members import successor, unrecorded_findings
 from etcd_component.status.zones import zone_findings
 
 _ADOPTING = Finding(
@@ -47,6 +49,7 @@ def analyze(observation: Observation) -> Report:
         with_mounts(
             rows, with_disks(rows, with_lost_writes(rows, member_findings(observation, rows)))
         ),
+        unrecorded_findings(observation, rows),
         backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),
@@ -115,13 +118,15 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
             observed,
             member,
             facts,
-            None if leader is None or status.error else max(leader - status.applied, 0),
+            _lag(status, leader),
             is_unlisted=listed is not None and entry is None,
         )
 
     unmatched = list(listed or ())
     rows = []
     for member in observation.cluster.members:
+        if successor(observation, member):
+            continue  # What answers there gets a row under its own name.
         entry = _entry_of(member, observation.members.get(member.client_url), unmatched)
         if entry:
             unmatched.remove(entry)
@@ -130,6 +135,13 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
         row(entry.name or f"{entry.id:x}", None, entry, entry.client_url) for entry in unmatched
     ]
     return tuple(rows)
+
+
+def _lag(status: ObservedMember, leader: int | None) -> int | None:
+    """None if unknown. Members are not asked at the same instant, which explains a small lead."""
+    if leader is None or status.error or status.applied - leader >= LAG:
+        return None
+    return max(leader - status.applied, 0)
 
 
 def _entry_of(

@@ -19,6 +19,8 @@ _OPTIONAL = {
     "dependents",
     "unmounted",
     "hidden_data",
+    "instance",
+    "has_unreadable_backup_settings",
     "readings",
 }
 """Fields that the agent of an earlier release omits."""

@@ -50,7 +50,6 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
     for row in rows:
         member, facts = row.declared, observation.facts.get(row.name)
         if member is None:
-            yield _unknown_member(row)
             continue
         yield from _membership_findings(row, member)
         yield from _health_findings(row, member, observation.time, rows)
@@ -67,18 +66,6 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
                 is_symptom = finding.kind == RemedyKind.REPAIR or row.is_waiting
                 if not (is_locked_out and finding.key == "unit-down" and is_symptom):
                     yield finding
-
-
-def _unknown_member(row: Row) -> Finding:
-    assert row.observed.listed is not None
-    peer = ",".join(row.observed.listed.peer_urls)
-    member_id = f"{row.observed.listed.id:x}"
-    kind = "learner" if row.observed.listed.is_learner else "voter"
-    unstarted = "" if row.observed.listed.client_urls else ", never started"
-    entry = f"ID {member_id}, peer URL {peer}{unstarted}"
-    problem = f"{kind} of the cluster that is not in the stack ({entry})"
-    remedy = Remedy("run {remove}", remove=Command(f"etcdctl member remove {member_id}"))
-    return Finding("unknown-member", problem, remedy, row.name)
 
 
 def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:

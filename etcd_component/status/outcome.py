@@ -29,9 +29,17 @@ def done(previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | 
     if not parts:
         return ""
     declared = {instance.name for instance in cluster.instances}
-    gone = [each.name for each in previous.installed if each.name not in declared]
-    if gone:
+    # A machine that has got another number was found not to hold the recorded member.
+    used = {instance.node.address for instance in cluster.instances}
+    undeclared = [
+        each
+        for each in previous.installed
+        if each.name not in declared and each.address not in used
+    ]
+    if gone := [each.name for each in undeclared if not each.stays_member]:
         parts.append(f"{join_words(gone)} {'leave' if gone[1:] else 'leaves'} at the end")
+    if kept := [each.name for each in undeclared if each.stays_member]:
+        parts.append(f"{join_words(kept)} did not leave (retain_on_delete)")
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."
 
 

@@ -47,7 +47,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
         assert connect(stack)("get", "precious", "--print-value-only") == "kept"
 
     # One member renumbered, two swapped, all renumbered.
-    conflict = f"{nodes.address(2)}: this machine is etcd-3, a member of cluster etcd"
+    conflict = "this machine is etcd-3, a member of cluster etcd"
     for seqs in ((1, 2, 4), (1, 3, 2), (4, 5, 6)):
         stack.write(renumbered(nodes, *seqs))
         assert_rejected(stack, conflict, preview=seqs == (1, 2, 4))

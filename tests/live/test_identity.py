@@ -13,6 +13,10 @@ from tests.live.hosts import names, write_hosts
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 
+def words(outcome):
+    return " ".join(outcome.text.split())
+
+
 def test_older_state_neither_changes_nor_removes_newer_members(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -33,19 +37,53 @@ def test_older_state_neither_changes_nor_removes_newer_members(
     assert "this machine holds etcd-5 of cluster etcd, not etcd-3" in refused.text
     assert processes(nodes, 3)[2] == before[2]
 
-    # In the old state the node belongs to etcd-3, so etcd-5 is a new number there. The suggested
-    # fix works: remove the line, update, and add the new line.
+    assert "that machine holds etcd-5, so the state is older" in words(stack.status())
+
+    write_hosts(stack, nodes, {1: {}, 2: {}, 7: {}}, on_node={7: 3})
+    assert "this machine is etcd-5, a member" in words(stack.preview(check=False))
     write_hosts(stack, nodes, {1: {}, 2: {}, 5: {}}, on_node={5: 3})
-    refused = stack.up(check=False)
-    assert "this machine is etcd-3, a member of cluster etcd, and not etcd-5" in refused.text
-    write_hosts(stack, nodes, {1: {}, 2: {}})
-    outcome = stack.up()
-    assert "etcd-3 is not on this machine, which holds etcd-5 of cluster etcd" in outcome.text
+    text = words(stack.up())
+    assert "its machine holds etcd-5, which stays there with its data" in text
+    assert "etcd-3 leaves" not in text
     assert processes(nodes, 3)[2] == before[2]
-    write_hosts(stack, nodes, {1: {}, 2: {}, 5: {}}, on_node={5: 3})
-    stack.up()
+    assert stack.status().status == 0
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 5)) == cluster_id
     assert stack.up().changed == {}
+
+
+RETAINING = """
+import os, pulumi, etcd_component
+from etcd_component.resources.stack_settings import stack_setting
+
+(model,) = etcd_component.load(stack_setting, os.environ).clusters
+etcd_component.EtcdCluster("etcd", model, pulumi.ResourceOptions(retain_on_delete=True))
+"""
+
+
+def test_retained_member_stays_until_the_advice_is_followed(nodes, project, connect):
+    stack = project.running(inventory(nodes, 3))
+    client, program = connect(stack), project.program / "__main__.py"
+    usual = program.read_text()
+    program.write_text(RETAINING)
+    try:
+        write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}}, etcd_users={"bob": {"roles": ["root"]}})
+        stack.up()
+        assert "they keep running with their data" in stack.action("removal")
+        write_hosts(stack, nodes, {1: {}, 2: {}})
+        text = words(stack.up())
+    finally:
+        program.write_text(usual)
+    assert "it STAYS IN cluster etcd" in text
+    assert "cluster etcd: etcd-user-bob is removed from the state only" in text
+    client.assert_one_healthy_cluster(*names(1, 2, 3))
+    assert "bob" in client("user", "list")
+    assert f"declare {nodes.address(2)} with etcd_seq: 3" in words(stack.status())
+
+    write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}})
+    stack.up()
+    write_hosts(stack, nodes, {1: {}, 2: {}})
+    assert "leaves cluster etcd; its data" in words(stack.up())
+    connect(stack).assert_one_healthy_cluster(*names(1, 2))
 
 
 @pytest.mark.feature("lost-members")

@@ -28,6 +28,11 @@ def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:
     return settings, record
 
 
+def has_unreadable_settings(paths: Paths) -> bool:
+    """Whether backups are declared, but this machine cannot take any."""
+    return paths.backup_settings.exists() and BackupSettings.find(paths) is None
+
+
 def lines(paths: Paths, now: float) -> Iterator[str]:
     """A line for each target; `now` in seconds since 1970."""
     known = _read(paths)

@@ -60,8 +60,8 @@ def run(run: Run[DataOptions]) -> None:
 
 def collect(paths: Paths, data: str) -> dict[str, Any]:
     """The document. `data` is the data directory, used if the machine has no configuration."""
-    owner = claim_file.held(paths).owner
-    facts = Facts(owner, install_program.installed_sha256(), NO_CONFIGURATION)
+    held, program = claim_file.held(paths), install_program.installed_sha256()
+    facts = Facts(held.owner, program, NO_CONFIGURATION, instance=held.name)
     data = required_disks.recorded_data(paths) or data
     if missing := required_disks.missing(paths, data, mounts.BRIEF):
         facts = replace(facts, missing_mount=missing.point, unmounted=(missing,))
@@ -98,6 +98,7 @@ def _with_instance(facts: Facts, instance: Instance, state: NodeState) -> Facts:
         under_way=tuple(sorted(operation.value for operation in state.under_way)),
         rejoin=state.rejoin_done,
         backups=report.facts(paths),
+        has_unreadable_backup_settings=report.has_unreadable_settings(paths),
         defrag=defrag_report.facts(paths),
         cluster_id=wal.cluster_id(instance.data),
         restored=state.restore_done,

@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.preview import retained
 from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.stack import StackRecord
 
@@ -32,9 +34,17 @@ def changes(
                 f"The monitor on {address}, which is marked lost, is removed from the state only;"
                 " nothing changes on its node."
             )
+        elif recorded.retained:
+            yield Text(
+                "The monitor on {address} is {removed}: it keeps running with its data. {way}.",
+                address=address,
+                removed=retained.STATE_ONLY,
+                way=retained.real_removal(),
+            )
         else:
+            unless = "".join(f"; {clause}" for clause in retained.if_deleted_with([recorded]))
             action = "deleted" if recorded.removes_data else "kept"
-            yield f"The monitor on {address} is removed; its data is {action}."
+            yield f"The monitor on {address} is removed; its data is {action}{unless}."
 
 
 def _differ(recorded: Mapping[str, str], monitor: Monitor, clusters: Sequence[Cluster]) -> bool:

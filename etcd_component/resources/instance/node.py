@@ -172,7 +172,11 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     if steps.context.adopting and steps.cluster.settings.rm_data:
         # True before and after: the update that finishes the adoption leaves this name.
         fate = "deleted with it only after a finished adoption"
-    name = f"{model.name}: {model.data_dir}{machine}, {'left alone' if model.lost else fate}"
+    if model.lost:
+        fate = resource_names.LOST_DATA
+    elif steps.context.is_retained:
+        fate = "kept"
+    name = f"{model.name}: {model.data_dir}{machine}, {fate}"
     # Renamed, not replaced: a preview must not show data as deleted that stay.
     aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
     # Nothing depends on it, so a destroy meets it first, like the safeguard itself.

@@ -35,6 +35,10 @@ class BackupFacts:
     """When that attempt failed; 0 also where release 0.2 made it."""
     failures: int = 0
     """How many runs in a row have failed."""
+    ahead: tuple[str, ...] = ()
+    """The names of the backups that are dated in the future by the node's clock."""
+    directory: str = ""
+    """Where they are, if the target is a directory on a disk of this node."""
 
 
 @dataclass(frozen=True)
@@ -152,6 +156,9 @@ class Facts:
     unmounted: tuple[Missing, ...] = ()
     """One with the details of `missing_mount`. Release 0.4 omits it."""
     hidden_data: tuple[HiddenData, ...] = ()
+    instance: str = ""
+    """The name of the instance that the node holds; empty if there is none."""
+    has_unreadable_backup_settings: bool = False
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
 
     @property

@@ -38,5 +38,5 @@ def has_deleted_credentials(state: LastUpdate, cluster: str, instances: Sequence
         return False
     has_run = bool(state.marked_output(resource_types.CLUSTER, cluster, "desired"))
     return has_run and any(
-        state.step(name, "node") and not state.is_retained(cluster, name) for name in instances
+        state.step(name, "node") and not state.is_lost(cluster, name) for name in instances
     )

@@ -40,7 +40,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         step("leader-zone"),
         state.result(name, "node"),
     )
-    lost, origin = state.is_retained(cluster, name), resource_names.origin(name)
+    lost, origin = state.is_lost(cluster, name), resource_names.origin(name)
     desired = state.output(resource_types.INSTANCE, name, "desired") or {}
     # A destroy deletes the step `member` without running it, so the member is there until its node
     # is uninstalled. The state no longer shows an instance that never joined; it counts as one.
@@ -55,6 +55,11 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         is_member=is_survivor or (_has_proof(member) and not is_waiting),
         bootstrapping=is_waiting,
         lost=lost,
+        retained=not lost and state.retains(resource_types.CLUSTER, cluster, node),
+        deleted_with=node.deleted_with if node else "",
+        # After an unfinished destroy, a step of its own has a removed member leave.
+        stays_member=not (lost or is_destroying)
+        and state.retains(resource_types.CLUSTER, cluster, member),
         protected=member is not None and state.is_protected(resource_types.COMMAND, member.name),
         final_snapshot=_keeps_final_snapshot(state, cluster, name, is_survivor=is_survivor),
         origin=(state.stashed(origin) or []) if state.is_stashed(origin) else None,
@@ -100,11 +105,19 @@ def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
     """The record of a machine that has a step of the monitor."""
     contact, node = state.step(name, "login"), state.step(name, "node")
     serve = state.step(name, "serve")
+    component = resource_types.MONITOR, resource_names.MONITOR
+    lost = (
+        node is not None
+        and node.retain_on_delete
+        and not state.inherits_retention(*component, node.name)
+    )
     return MonitorMachine(
         was_reached=bool(contact or node),
         first_login=contact.login if contact else None,
         claim=_claim(node) if node else None,
-        lost=node is not None and node.retain_on_delete,
+        lost=lost,
+        retained=not lost and state.retains(*component, node),
+        deleted_with=node.deleted_with if node else "",
         files=state.files(name, "config"),
         serving_login=serve.login if serve else None,
     )

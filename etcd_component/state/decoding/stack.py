@@ -7,7 +7,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.state.decoding import machines, pki
 from etcd_component.state.decoding.cluster import cluster_record
-from etcd_component.state.last_update import LastUpdate, Resource, parse
+from etcd_component.state.last_update import Command, LastUpdate, Resource, parse
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
@@ -28,11 +28,21 @@ def stack_record(state: LastUpdate) -> StackRecord:
         parent = state.exported[resource_types.INSTANCE, name].get("parent", "")
         instances.setdefault(resource_names.of_urn(parent), []).append(name)
     clusters = {name: cluster_record(state, name, instances[name]) for name in sorted(instances)}
+    deletable = [*_deletable(state, clusters)]
+    retained: dict[str, list[str]] = {}
+    for cluster, command in deletable:
+        if state.retains(resource_types.CLUSTER, cluster, command):
+            retained.setdefault(cluster, []).append(command.name)
     return StackRecord(
         clusters=clusters,
         monitor=_monitor(state),
         resources=tuple(_resource(state, each) for each in state.resources),
-        deletions=tuple(_deletions(state, clusters)),
+        deletions=tuple(
+            Deletion(command.name, cluster, command.login)
+            for cluster, command in deletable
+            if command.login and command.name not in retained.get(cluster, ())
+        ),
+        retained=retained,
         logins=frozenset(each.login for each in state.commands.values() if each.login),
     )
 
@@ -81,7 +91,10 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
     )
 
 
-def _deletions(state: LastUpdate, clusters: Mapping[str, ClusterRecord]) -> Iterator[Deletion]:
+def _deletable(
+    state: LastUpdate, clusters: Mapping[str, ClusterRecord]
+) -> Iterator[tuple[str, Command]]:
+    """The Commands that have a deletion, each after its cluster; none of a lost instance."""
     instances = (each for cluster in clusters.values() for each in cluster.instances.values())
     lost = tuple(f"{each.name}-" for each in instances if each.lost)
     # The name of one cluster may begin with that of another, and the longer one sorts last.
@@ -91,6 +104,5 @@ def _deletions(state: LastUpdate, clusters: Mapping[str, ClusterRecord]) -> Iter
         for name in state.names(resource_types.COMMAND, f"{cluster}-")
     }
     for name, command in state.commands.items():
-        is_idle = command.retain_on_delete or name.startswith(lost) or not command.text("delete")
-        if command.login and not is_idle:
-            yield Deletion(name, cluster_of.get(name, ""), command.login)
+        if command.text("delete") and not name.startswith(lost):
+            yield cluster_of.get(name, ""), command

@@ -106,6 +106,8 @@ class InstanceRecord(MachineRecord):
     """Whether it is a founding member that was waiting for others when the update ended."""
     protected: bool = False
     """Whether Pulumi refuses to remove it (`etcd_safeguard`)."""
+    stays_member: bool = False
+    """Whether the program's `retain_on_delete` keeps it from leaving when it is removed."""
     final_snapshot: bool = False
     """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
     origin: Sequence[str] | None = None
@@ -164,6 +166,11 @@ class InstanceRecord(MachineRecord):
     def address(self) -> str:
         """Its first address, or the last one that it has moved to; empty if unknown."""
         return self.move.address or (self.origin[0] if self.origin else "")
+
+    @property
+    def located(self) -> str:
+        """Its name and address, as the subject of a sentence."""
+        return f"{self.name} ({self.address or 'address unknown'})"
 
     @property
     def data_dir(self) -> str:

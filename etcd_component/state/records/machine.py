@@ -42,6 +42,10 @@ class MachineRecord:
     claim: Claim | None = None
     lost: bool = False
     """Whether its removal does nothing on the machine (`etcd_lost`)."""
+    retained: bool = False
+    """Whether the program's `retain_on_delete` keeps Pulumi from uninstalling it."""
+    deleted_with: str = ""
+    """The name of a resource of the program with whose deletion Pulumi skips the uninstall."""
 
     @property
     def is_claimed(self) -> bool:

@@ -1,6 +1,6 @@
 """The record of a stack: its clusters, its monitor, and what concerns several of them."""
 
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Final, Self
@@ -59,6 +59,8 @@ class StackRecord:
     monitor: MonitorRecord = field(default_factory=MonitorRecord)
     resources: tuple[ResourceRecord, ...] = ()
     deletions: tuple[Deletion, ...] = ()
+    retained: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """By cluster, the resources whose deletion the program's `retain_on_delete` would skip."""
     logins: frozenset[Login] = field(default=frozenset(), repr=False)
     """All that updates have used, as far as they can be decrypted."""
 

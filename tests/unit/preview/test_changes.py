@@ -597,7 +597,7 @@ def test_a_lost_monitor_is_removed_from_the_state_only() -> None:
     # Pulumi keeps the former inputs of a resource that ignores all changes.
     state = export(recorded(cluster(1), monitor=monitor))
     for resource in state["deployment"]["resources"]:
-        if resource["urn"].rpartition("::")[2].startswith("monitor"):
+        if resource["urn"].rpartition("::")[2].startswith("monitor-"):
             resource["retainOnDelete"] = True
     before = last_update.parse(state)
     removed = (

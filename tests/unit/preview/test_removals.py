@@ -288,9 +288,9 @@ def test_moving_a_machine_to_another_cluster_in_one_update_is_refused() -> None:
     both = after(etcd({1: 10, 2: 11}), cluster_at("prod", {1: 20}))
     larger = cluster_at("prod", {1: 20, 2: 11})
     message = refusal_text(removals(both, [etcd({1: 10}), larger]))
-    assert "10.10.10.11: this machine is etcd-2, a member of cluster etcd" in message
+    assert "10.10.10.11: according to the state, this machine is etcd-2, a member" in message
     assert "cannot become prod-2 of cluster prod in one update" in message
-    assert "10.10.10.11: this machine is etcd-2" in refusal_text(removals(both, [larger]))
+    assert "the state, this machine is etcd-2" in refusal_text(removals(both, [larger]))
 
 
 def test_two_clusters_may_share_machines() -> None:
