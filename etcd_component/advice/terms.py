@@ -52,6 +52,8 @@ def argument_name(declared: str) -> str:
 
 
 def _as_yaml(value: object) -> str:
+    if isinstance(value, tuple):
+        return f"[{', '.join(map(_as_yaml, value))}]"
     if isinstance(value, dict):
         entries = ", ".join(f"{key}: {_as_yaml(each)}" for key, each in value.items())
         return f"{{ {entries} }}"
@@ -59,6 +61,8 @@ def _as_yaml(value: object) -> str:
 
 
 def _as_python(value: object) -> str:
+    if isinstance(value, tuple):
+        return f"[{', '.join(map(_as_python, value))}]"
     if isinstance(value, dict):
         entries = ", ".join(f'"{key}": {_as_python(each)}' for key, each in value.items())
         return f"{{{entries}}}"

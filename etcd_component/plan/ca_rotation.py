@@ -6,10 +6,11 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.model import EXTERNAL, Cluster
-from etcd_component.plan import ca_renewal
+from etcd_component.model import Cluster
+from etcd_component.model.words import join_words
+from etcd_component.plan import ca_renewal, ca_use, ca_way
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -38,74 +39,78 @@ def takes_a_step(previous: ClusterRecord, cluster: Cluster) -> bool:
 
 
 def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if the step would cut off members or clients."""
-    pki = previous.pki
+    """A problem if the edit would cut off members or clients, with all steps that it skips."""
     # A new cluster has no clients or members to cut off.
-    if not pki.is_certified or signer_label(cluster) in pki.signing:
+    if not previous.pki.is_certified:
         return
-    # Members trust a postdated signer only once they have restarted with its renewal.
-    is_postdated = ca_renewal.signer_is_postdated(previous, cluster)
-    is_trusted = trusted_labels(cluster) in pki.trusted and not is_postdated
-    if not (is_trusted or ca_renewal.cuts_off_nothing(previous, cluster)):
-        yield _too_early(cluster)
-
-
-def _too_early(cluster: Cluster) -> Finding:
     settings = cluster.settings
-    signer = settings.signer
-    external = (
-        Text(
-            "; an external CA is not exchanged for another in place: restore the old"
-            " {etcd_ca_cert}, rotate to a generated CA, then to the new {etcd_ca_cert}. A renewal"
-            " needs no rotation if it keeps key, subject and subjectKeyIdentifier"
-        )
-        if EXTERNAL in settings.authorities
-        else ""
+    if problem := _early_signer(previous, cluster):
+        if settings.keeps_certificates and settings.issuer != 1:
+            yield _other_issuer(cluster)
+            return
+    else:
+        problem = _early_removal(previous, cluster)
+    if problem:
+        yield Finding(problem, ca_way.way(previous, cluster, may_sign=_may_sign(previous, cluster)))
+
+
+def _may_sign(previous: ClusterRecord, cluster: Cluster) -> bool:
+    """Whether all members have run with the declared signer beside another CA, and still do."""
+    signer = cluster.settings.signer
+    label = cluster.settings.label_of(signer)
+    return (
+        any(label in labels for labels in previous.pki.trusted)
+        and ca_use.is_on_all_members(previous, cluster, signer)
+        # Members trust a postdated signer only once they have restarted with its renewal.
+        and not ca_renewal.signer_is_postdated(previous, cluster)
     )
-    if settings.keeps_certificates and settings.issuer != 1:
-        return Finding(
-            Text(
-                "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
-                " CA {issuer} cannot take its place yet",
-                issuer=settings.issuer,
-            ),
-            Remedy(
-                "keep that CA, by default 1, before any new one in {ca_trusted}",
-                ca_trusted=Edit("etcd_ca_trusted", Change.SET),
-            ),
-        )
+
+
+def _early_signer(previous: ClusterRecord, cluster: Cluster) -> str:
+    """Why the declared CA cannot begin to sign; empty if it can, or signs already."""
+    pki, settings = previous.pki, cluster.settings
+    if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(previous, cluster):
+        return ""
+    if trusted_labels(cluster) in pki.trusted and _may_sign(previous, cluster):
+        return ""
     if len(settings.authorities) > 1:
-        listed = " and ".join(map(str, settings.authorities))
-        return Finding(
-            Text(
-                "CA {signer} cannot sign yet ({etcd_ca_signing}): not all members trust the CAs"
-                " {listed}",
-                signer=signer,
-                listed=listed,
-            ),
-            Remedy(
-                "restore {ca_signing}, list all of them in {ca_trusted}, run {up}, and then"
-                " repeat this edit{external}",
-                ca_signing=Edit("etcd_ca_signing", Change.REVERT),
-                ca_trusted=Edit("etcd_ca_trusted", Change.SET),
-                up=UP,
-                external=external,
-            ),
+        return Text(
+            "CA {signer} cannot sign yet ({etcd_ca_signing}): not all members trust the CAs"
+            " {listed}",
+            signer=settings.signer,
+            listed=" and ".join(map(str, settings.authorities)),
         )
+    return Text(
+        "only CA {signer} would be trusted ({etcd_ca_trusted}), but certificates of another CA"
+        " are in use and would be rejected",
+        signer=settings.signer,
+    )
+
+
+def _early_removal(previous: ClusterRecord, cluster: Cluster) -> str:
+    """Why a CA must stay although another one is on record as the signer; else empty."""
+    if not previous.pki.trusted:
+        return ""
+    declared = cluster.settings.authorities
+    dropped = [str(each) for each in ca_use.in_use(previous, cluster) if each not in declared]
+    if not dropped:
+        return ""
+    return Text(
+        "CA {dropped} would no longer be trusted ({etcd_ca_trusted}), but after an unfinished"
+        " update, members or clients may have its certificates",
+        dropped=join_words(dropped),
+    )
+
+
+def _other_issuer(cluster: Cluster) -> Finding:
     return Finding(
         Text(
-            "only CA {signer} would be trusted ({etcd_ca_trusted}), but certificates of another CA"
-            " are in use and would be rejected",
-            signer=signer,
+            "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
+            " CA {issuer} cannot take its place yet",
+            issuer=cluster.settings.issuer,
         ),
         Remedy(
-            "list both CAs in {ca_trusted} and the old one in {ca_signing}, and run {up}; set"
-            " {new_ca_signing}, and run {again}; then repeat this edit{external}",
+            "keep that CA, by default 1, before any new one in {ca_trusted}",
             ca_trusted=Edit("etcd_ca_trusted", Change.SET),
-            ca_signing=Edit("etcd_ca_signing", Change.SET),
-            up=UP,
-            new_ca_signing=Edit("etcd_ca_signing", signer),
-            again=UP,
-            external=external,
         ),
     )

@@ -43,7 +43,10 @@ def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopt
         diagnostics.error(
             vars_["etcd_ca_signing"].location,
             f"CA {signer} is not trusted, only {names}",
-            Text("add it to {etcd_ca_trusted} first, and let it sign in a later update"),
+            Text(
+                "add it to {etcd_ca_trusted} first, and let it sign in a later update; if you have"
+                " deleted or shortened that list, restore it"
+            ),
         )
     elif settings.keeps_certificates and "etcd_ca_key" not in vars_ and not is_adopted:
         diagnostics.error(

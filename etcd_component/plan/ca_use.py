@@ -1,0 +1,48 @@
+"""Which CAs a cluster relies on, wherever an update of a rotation has stopped. Pure.
+
+The records of completed steps do not show that: they stay until a later step is complete.
+"""
+
+import time
+
+from etcd_component.model import EXTERNAL, Authority, Cluster
+from etcd_component.plan.trust import authority_pem
+from etcd_component.shared.pki import certificates
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def of_label(label: str) -> Authority:
+    """The CA with this name in the state; see `Settings.label_of`."""
+    return int(label) if label.isdecimal() else EXTERNAL
+
+
+def in_use(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
+    """The valid CAs that have signed a certificate which a member or a client may have.
+
+    A node may have installed the one that was issued for it, although its step was interrupted.
+    """
+    pki = previous.pki
+    members = [each.name for each in cluster.present if each.name in previous.members]
+    chains = (*pki.signers, *(pki.certificate(name).chain for name in members))
+    files = (previous.of(name).pki.get("server.crt", "") for name in members)
+    signers = [*filter(None, map(certificates.first, chains))]
+    installed = [*filter(None, map(certificates.first, files))]
+
+    def has_signed(pem: str) -> bool:
+        ca = certificates.first(pem)
+        if ca is None or certificates.is_out_of_date(pem, time.time()):
+            return False
+        return any(map(ca.is_same_ca, signers)) or any(map(ca.may_have_signed, installed))
+
+    # No CA signs before a completed step has recorded it.
+    recorded = map(of_label, sorted(pki.signing.union(*pki.trusted)))
+    pems = {each: pki.external_ca if each == EXTERNAL else pki.ca(each).pem for each in recorded}
+    return [authority for authority, pem in pems.items() if has_signed(pem or "")]
+
+
+def is_on_all_members(previous: ClusterRecord, cluster: Cluster, authority: Authority) -> bool:
+    """Whether no update has begun to take a declared CA from the members."""
+    ca = certificates.first(authority_pem(previous, cluster, authority))
+    installed = (previous.of(each.name).pki.get("ca.crt", "") for each in cluster.present)
+    bundles = filter(None, map(certificates.parse, (previous.pki.bundle, *installed)))
+    return ca is None or all(any(map(ca.is_same_ca, bundle)) for bundle in bundles)
