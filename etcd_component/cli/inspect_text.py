@@ -56,6 +56,8 @@ def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
         yield upgrade
     if is_ours:
         yield "Adopt it only if that stack's state is lost, or to move it: see docs/lost-state.md."
+        if any(found.is_full for found in members):
+            yield "NOSPACE is raised. With this quota, the adoption brings writes back."
     else:
         yield (
             "If you have the CA's key, set it as the secret etcd_ca_key. Without it, members keep"

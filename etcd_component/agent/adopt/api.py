@@ -20,7 +20,7 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     WrongPassword,
 )
-from etcd_component.etcd_api.members import parse_alarms, parse_members, parse_versions
+from etcd_component.etcd_api.members import NOSPACE, parse_alarms, parse_members, parse_versions
 from etcd_component.shared.access.permissions import parse_permissions
 from etcd_component.shared.adoption.found import ACCEPTED, OURS, PIGSTY, REFUSED, Access
 from etcd_component.shared.io import files
@@ -89,19 +89,27 @@ def _with_health(found: Found, client: Connection) -> Found:
     member_id = captured(r'^etcd_server_id\{server_id="(\w+)"\} 1$', metrics)
     size = captured(r"^etcd_mvcc_db_total_size_in_bytes (\d[\d.e+]*)$", metrics)
     found = replace(found, member_id=_hexadecimal(member_id), database_size=int(float(size or 0)))
-    health = client.get_json("/health", _SECONDS)
-    if not isinstance(health, dict):
-        raise UnexpectedAnswer("the health check cannot be read")
-    if health.get("health") == "true":
-        return found
-    reason = str(health.get("reason") or "no reason is given")
+    reason = _health_fault(client, "/health")
     alarms = set(reason.split()[1:] if reason.startswith("ALARM ") else ())
     if alarms:
         with contextlib.suppress(ApiError):
             answer = client.call("maintenance/alarm", {"action": "GET"})
             alarms.update(alarm.kind for alarm in parse_alarms(answer))
-    reason = f"its health check fails ({reason})"
-    return replace(found, unhealthy=reason, alarms=tuple(sorted(alarms)))
+    if found.installed and alarms == {NOSPACE}:
+        # The adoption itself cures that alarm, which hides all other faults from the first check.
+        reason = _health_fault(client, f"/health?exclude={NOSPACE}")
+    unhealthy = reason and f"its health check fails ({reason})"
+    return replace(found, unhealthy=unhealthy, alarms=tuple(sorted(alarms)))
+
+
+def _health_fault(client: Connection, path: str) -> str:
+    """Why a health check fails; empty if it passes. Raises ApiError."""
+    health = client.get_json(path, _SECONDS)
+    if not isinstance(health, dict):
+        raise UnexpectedAnswer("the health check cannot be read")
+    if health.get("health") == "true":
+        return ""
+    return str(health.get("reason") or "no reason is given")
 
 
 def _hexadecimal(text: str) -> int:

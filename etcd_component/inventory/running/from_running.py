@@ -15,13 +15,16 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import network, rbac
 from etcd_component.inventory.values.quantities import duration_text
-from etcd_component.model import ROOT, Backup, Defrag, Instance, Node
+from etcd_component.model import ROOT, Backup, Defrag, Instance, Node, Settings
 from etcd_component.model.backup import USER as BACKUP_USER
 from etcd_component.model.errors import InvalidValue
+from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
 from etcd_component.shared.access.permissions import Permission
-from etcd_component.shared.adoption.adoption import closed, endpoint
+from etcd_component.shared.adoption.adoption import closed, endpoint, has_room
 from etcd_component.shared.adoption.found import PIGSTY, Access, Found
+from etcd_component.shared.space import quota
+from etcd_component.shared.values.parsing import as_number
 
 _EVERYWHERE = "0.0.0.0"  # noqa: S104
 _LOCAL = re.compile(r"((unixs?:[^,]+|https?://(127\.[\d.]+|localhost|\[::1\]):\d+),?)*")
@@ -58,6 +61,7 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
     version = running_release.proposed(members.values())
     vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": version}
     described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
+    described.vars |= _higher_quota(members.values())
     _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)
     installed = [each.installed for each in members.values() if each.installed]
     if backup := next((each.backup for each in installed if each.backup), ""):
@@ -140,6 +144,16 @@ def _settings(members: Collection[Found]) -> dict[str, Any]:
     elif metrics:
         (settings[flag],) = metrics
     return running_settings.parameters(settings, minor_of(first.version))
+
+
+def _higher_quota(members: Collection[Found]) -> dict[str, Any]:
+    """The quota with which the adoption of our own cluster ends NOSPACE, if it needs another."""
+    first, largest = next(iter(members)), max(members, key=lambda each: each.database_size)
+    present = as_number(first.settings.get(key_of(Settings, "quota_bytes"), ""))
+    if not (largest.installed and largest.is_full) or has_room(largest, present):
+        return {}
+    edit = quota.enough_for(largest.database_size)
+    return {edit.parameter: edit.value}
 
 
 def _add_access(described: Description, access: Access) -> None:

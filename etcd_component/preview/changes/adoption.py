@@ -73,6 +73,11 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
     if others := [each for each, found in waiting.items() if found.version not in {"", version}]:
         restarts = sentence(others, f"restart<s|> with etcd {version}")
         yield f"Cluster {cluster.name}: {restarts}, which ends a half-done change of the version."
+    if first.is_full:
+        yield (
+            f"Cluster {cluster.name}: the alarm NOSPACE is disarmed once all members run with the"
+            " declared quota. Afterwards, `etcd-cluster defrag` can shrink the database."
+        )
     if first.access.enabled:
         yield Text(
             "Cluster {name}: root's password {password}.",

@@ -13,7 +13,6 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import Action, Change, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.adoption import adoption_access, adoption_services, adoption_ways
 from etcd_component.shared.adoption.adoption_release import can_switch
@@ -26,6 +25,7 @@ from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.space import quota
+from etcd_component.shared.space.defrag import SAFE_PERCENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -202,7 +202,8 @@ def _further_urls(found: Found) -> Iterator[Finding]:
 
 
 def _cluster(found: Found) -> Iterator[Finding]:
-    alarm = {Trouble.NOSPACE_HISTORY} if found.alarms == (NOSPACE,) else ()
+    # Root's password of ours may be lost, so the adoption resets it and makes room; see `_quota`.
+    alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
     # No stack has root's login yet, as after the loss of a state.
     ruling = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if ruling.is_refused:
@@ -330,14 +331,20 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
 
 
+def has_room(found: Found, limit: int) -> bool:
+    """Whether a member takes writes after an adoption with a quota of `limit` bytes."""
+    keeps_alarm = found.is_full and found.database_size * 100 > limit * SAFE_PERCENT
+    return quota.fits(found.database_size, limit) and not keeps_alarm
+
+
 def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
-    if not quota.fits(found.database_size, wanted.quota or 0):
+    if wanted.quota and not has_room(found, wanted.quota):
         yield Finding(
             Text(
                 "its database has {size} MiB and {etcd_quota} is {quota} MiB, so the cluster would"
                 " refuse writes",
                 size=found.database_size >> 20,
-                quota=(wanted.quota or 0) >> 20,
+                quota=wanted.quota >> 20,
             ),
             Remedy("set {enough} or more", enough=quota.enough_for(found.database_size)),
         )

@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.etcd_api.members import Member
+from etcd_component.etcd_api.members import NOSPACE, Member
 from etcd_component.etcd_api.versions import numbers
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.machine.dependent_units import Dependent
@@ -147,7 +147,7 @@ class Found:
     database_size: int = 0
     """In bytes, as the quota counts it."""
     unhealthy: str = ""
-    """Why it fails its health check; empty if it passes."""
+    """Why it fails its health check; empty if it passes. For ours, NOSPACE does not count."""
     alarms: tuple[str, ...] = ()
     access: Access = field(default_factory=Access)
     installed: Installed | None = None
@@ -168,6 +168,11 @@ class Found:
     def peer_urls(self) -> tuple[str, ...]:
         """Where the other members reach it: the member list counts, not its configuration."""
         return self.member.peer_urls if self.member else self.peer.urls
+
+    @property
+    def is_full(self) -> bool:
+        """Whether NOSPACE is raised, and no other alarm."""
+        return self.alarms == (NOSPACE,)
 
     @property
     def has_cert_logins(self) -> bool:
