@@ -9,14 +9,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.text import Text, either, render
 from etcd_component.cli import relogin, terminal
 from etcd_component.cli.project import pulumi
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe import dependents, hand_backs, logins
-from etcd_component.plan import migration
+from etcd_component.plan import erased_members, migration
 from etcd_component.preview.dependents import warnings
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.adoption.found import OURS
@@ -33,8 +33,16 @@ from etcd_component.state.records.stack import StackRecord
 def removal(stack: str) -> None:
     """Print what a destroy removes. Raises ReportedError."""
     exported = backend.export_state(stack, secrets=False)
-    for line in (*leaving(from_export(exported)), *_others(exported)):
+    previous = from_export(exported)
+    for line in (*_erased(previous), *leaving(previous), *_others(exported)):
         terminal.show(line)
+
+
+def _erased(previous: StackRecord) -> Iterator[str]:
+    """What an earlier destroy has done, and the way back, which may have to begin before this."""
+    for record in previous.clusters.values():
+        if text := erased_members.warning(record, shares_stack=len(previous.clusters) > 1):
+            yield render(text, record.terms)
 
 
 def _others(exported: Mapping[str, Any]) -> list[str]:
@@ -61,7 +69,9 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
     if migration.pending(previous):
         _refuse_during_migration(stack)
-    terminal.say(*leaving(previous, handed_back=hand_backs.observed(previous)), *others)
+    terminal.say(
+        *_erased(previous), *leaving(previous, handed_back=hand_backs.observed(previous)), *others
+    )
     if others and not everything:
         terminal.say(
             "To keep them, delete the cluster from the program and run `pulumi up` instead."

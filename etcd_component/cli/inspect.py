@@ -19,12 +19,21 @@ from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED, Access, Found, Request
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.status import contents
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from etcd_component.status import contents, uninstalled
 from etcd_component.status.inspection import Inspection, inspect
 
 _Findings = Iterator[tuple[str, Finding]]
 """Each with its place."""
 _API_V2 = Finding("Patroni uses the API v2, which an adopted member does not serve", MOVE)
+_DESTROYED = Finding(
+    f"{NOTHING_RUNS.problem}: a destroy has erased its member",
+    by_hand(
+        Action.OTHER,
+        f"to get the data back, restore its final snapshot in {FINAL_SNAPSHOTS}"
+        " (docs/operations/destroy.md#the-final-snapshot)",
+    ),
+)
 
 
 def run(
@@ -85,7 +94,10 @@ def report(
 
     A cluster with a proposal gets that instead of the group that adopts it.
     """
-    findings = [*_of_machines(answers)]
+    broken = [*uninstalled.find(answers)]
+    answers = [*_others(answers, broken)]
+    findings = [(f"cluster {each.cluster}", each.finding) for each in broken]
+    findings += _of_machines(answers)
     replaced = [member.found for proposal in proposals for member in proposal.old]
     for proposal in (each for each in proposals if uses_v2(each.scopes)):
         findings += [(member.machine.node.address, _API_V2) for member in proposal.old]
@@ -111,6 +123,17 @@ def report(
     )
 
 
+def _others(
+    answers: Sequence[Inspection], broken: Sequence[uninstalled.Uninstalled]
+) -> Iterator[Inspection]:
+    """The machines without the clusters that lack members, which have one finding each."""
+    explained = [found for each in broken for found in each.running]
+    for answer in answers:
+        running = tuple(found for found in answer.running if found not in explained)
+        if running or not (answer.running or any(answer in each.machines for each in broken)):
+            yield replace(answer, running=running)
+
+
 def _may_be_renamed(members: Mapping[int, tuple[str, Found]]) -> bool:
     return not any(found.installed for _, found in members.values())
 
@@ -123,6 +146,8 @@ def _of_machines(answers: Sequence[Inspection]) -> _Findings:
                 Action.LOOK, "check its address, and the login (--ssh-user, --ssh-port, --ssh-key)"
             )
             yield host, Finding(f"it was not inspected: {answer.error}", fix)
+        elif answer.final_snapshots and not (answer.running or answer.clusters):
+            yield host, _DESTROYED
         elif not answer.running:
             yield host, NOTHING_RUNS
         for found in answer.running:

@@ -15,6 +15,7 @@ from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismat
 from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status import uninstalled
 from etcd_component.status.inspection import Inspection, inspect
 
 _MEMBER_IS_DOWN = Finding(
@@ -66,6 +67,11 @@ def _first(
     if not any(answer.running or answer.error for answer in answers.values()):
         fix = Remedy("{fix}; to create a new cluster, delete {etcd_adopt}", fix=NOTHING_RUNS.fix)
         _refuse((each, [Finding(NOTHING_RUNS.problem, fix)]) for each in answers)
+    for broken in uninstalled.find([*answers.values()]):
+        if broken.cluster == cluster.name:
+            _refuse(
+                (each, [broken.finding]) for each in answers if answers[each] in broken.machines
+            )
     chosen = {each: _member(cluster, each, answer) for each, answer in answers.items()}
     _refuse(
         (each, obstacles(found) if isinstance(found, Found) else [found])

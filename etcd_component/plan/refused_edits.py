@@ -14,6 +14,7 @@ from etcd_component.plan import (
     cert_logins,
     cipher_suites,
     conflicts,
+    erased_members,
     expired_ca,
     moves,
     release_faults,
@@ -45,18 +46,26 @@ def overriding(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Confi
         cluster for cluster in clusters if adoption.pending(previous.cluster(cluster.name), cluster)
     ]
     shared_ca = partial(cert_logins.shared_ca, clusters)
+    lost_credentials = partial(_lost_credentials, shares_stack=len(previous.clusters) > 1)
     return [
-        *refusals(previous, clusters, adoption_refusals.problems, _lost_credentials),
+        *refusals(previous, clusters, adoption_refusals.problems, lost_credentials),
         *refusals(previous, clusters, cert_logins.problems, shared_ca),
         *refusals(previous, adopted, conflicts.problems),
     ]
 
 
-def _lost_credentials(previous: ClusterRecord, _: Cluster) -> Iterator[Finding]:
+def _lost_credentials(
+    previous: ClusterRecord, _: Cluster, *, shares_stack: bool
+) -> Iterator[Finding]:
     if not previous.has_lost_credentials:
         return
     ruling = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
-    if ruling.is_refused:
+    if not ruling.is_refused:
+        return
+    if found := erased_members.remains(previous):
+        way = erased_members.way_back(found, shares_stack=shares_stack)
+        yield Finding(f"{ruling.reason}, and {found.loss}", ruling.named(way))
+    else:
         names = join_words([each.name for each in previous.installed])
         yield Finding(f"{ruling.reason}, but not uninstalled {names}", ruling.named(ruling.remedy))
 

@@ -12,6 +12,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
+from etcd_component.plan.erased_members import Remains, remains
 from etcd_component.render import desired_state
 from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.operations.operations import Operation, Situation
@@ -116,6 +117,8 @@ class DesiredCluster:
     zones: Zones = field(default_factory=Zones)
     client_kinds: frozenset[str] = frozenset()
     """The kinds of its declared clients."""
+    remains: Remains | None = None
+    """None unless an unfinished destroy has uninstalled members."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -136,8 +139,8 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
     is_shared = len(clusters) > 1
     return tuple(
-        replace(each, terms=previous.cluster(each.name).terms, shares_stack=is_shared)
-        for each in clusters
+        replace(each, terms=record.terms, shares_stack=is_shared, remains=remains(record))
+        for each, record in zip(clusters, previous.clusters.values(), strict=True)
     )
 
 

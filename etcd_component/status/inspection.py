@@ -24,6 +24,10 @@ class Inspection:
     running: tuple[Found, ...] = ()
     error: str = ""
     """Why the node was not inspected; empty if it was."""
+    clusters: tuple[str, ...] | None = None
+    """Those of ours that are installed there, running or not; None if that is unknown."""
+    final_snapshots: tuple[str, ...] = ()
+    """Their file names."""
 
 
 def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -> list[Inspection]:
@@ -39,7 +43,12 @@ def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -
 def _inspect(node: Node, stdin: bytes, seconds: float) -> Inspection:
     try:
         output = run_agent(node.login, ["inspect"], seconds, stdin)
-        running = document_in(output, KEY)[KEY]
-        return Inspection(node, tuple(from_json(Found, each) for each in running))
+        document = document_in(output, KEY)
+        return Inspection(
+            node,
+            tuple(from_json(Found, each) for each in document[KEY]),
+            clusters=tuple(document["clusters"]) if "clusters" in document else None,
+            final_snapshots=tuple(document.get("final_snapshots", ())),
+        )
     except InspectionError as error:
         return Inspection(node, error=str(error))

@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import (
-    DESTROY,
     NO_REMEDY,
     UP,
     Action,
@@ -17,6 +16,7 @@ from etcd_component.advice.remedy import (
 )
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
+from etcd_component.plan import erased_members
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
@@ -40,6 +40,10 @@ _WITHOUT_DATA = frozenset({"wiped", "data-lost"})
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
+_ADOPT = Remedy(
+    "to keep the cluster, {adopt}",
+    adopt=Manual(Action.OTHER, "adopt the cluster with a new stack (docs/lost-state.md)"),
+)
 _WAYS_BACK = {
     Operation.GROW: by_hand(Action.UNDO_EDIT, Text("delete its {line}")),
     Operation.SHRINK: by_hand(Action.UNDO_EDIT, Text("put its {line} back")),
@@ -142,32 +146,35 @@ def _way_back(operation: Operation, situation: Situation) -> Remedy:
     return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
 
 
-def _removal(cluster: DesiredCluster) -> Remedy:
-    """How the stack lets go of a cluster. A destroy would take its other clusters too."""
-    if not cluster.shares_stack:
-        return Remedy("run {destroy}", destroy=DESTROY)
-    return Remedy(
-        "{delete} and run {up}",
-        delete=Manual(Action.OTHER, "delete the cluster's declaration"),
-        up=UP,
-    )
-
-
 def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
     key, problem = key_of(Operation.DESTROY), "a destroy was refused or interrupted"
-    finish = Remedy("to finish it, {removal}", removal=_removal(cluster))
+    finish = Remedy(
+        "to finish it, {removal}", removal=erased_members.removal(shares_stack=cluster.shares_stack)
+    )
     keep = Remedy("to keep the cluster, run {up}", up=UP)
     if cluster.shares_stack:
         problem = "its removal was refused or interrupted"
         declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
         keep = Remedy("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
+    has_quorum = any(row.observed.healthy for row in rows)
+    found, ruling = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
+    if found and (ruling.is_refused or not has_quorum):
+        problem += f", and {found.loss}"
+        back = erased_members.way_back(found, shares_stack=cluster.shares_stack)
+        # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
+        first, other = (back, finish) if ruling.is_refused else (finish, back)
+        return Finding(key, problem, first, way_back=other)
+    if ruling.is_refused:
+        return Finding(
+            key, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, way_back=finish
+        )
     declared = [row for row in rows if row.declared]
     removed = [row.name for row in declared if _is_uninstalled(row)]
+    removed += [name for name in (found.gone if found else ()) if name not in removed]
     if declared and not removed:
         return Finding(key, problem, keep, way_back=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
-    has_quorum = any(row.observed.healthy for row in rows)
     rejoin = Remedy(
         "{keep}, then raise {rejoin} on the uninstalled hosts",
         keep=keep,
@@ -205,7 +212,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         first=join("", [*cures, first]),
         members=join_words(left),
         **commands,
-        removal=_removal(cluster),
+        removal=erased_members.removal(shares_stack=cluster.shares_stack),
     )
     key, problem = key_of(Operation.HAND_BACK), "the hand-back has not finished"
     if not done:

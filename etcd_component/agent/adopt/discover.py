@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import api, installed, ports, processes, simple_yaml
-from etcd_component.agent.system import dependents, privileges, process
+from etcd_component.agent.system import dependents, mounts, privileges, process
 from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, Request
 from etcd_component.shared.io.output import print_json, refuse
-from etcd_component.shared.machine.paths import Paths, clusters
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
@@ -27,13 +27,21 @@ _IN_DATA = {"", "member", "lost+found"}
 
 
 def run(run: Run) -> None:
-    """Print each `Found` as JSON, on one line. Standard input may have a `Request`."""
+    """Print what runs here and what is left, as JSON. Standard input may have a `Request`."""
     text = "" if sys.stdin.isatty() else run.stdin
     try:
         request = Request(**json.loads(text or "{}"))
     except (ValueError, TypeError):
         refuse('standard input is not a request such as {"root_password": "..."}')
-    print_json({KEY: [asdict(found) for found in members(request)]})
+    running = [asdict(found) for found in members(request)]
+    print_json({KEY: running, "clusters": clusters(), "final_snapshots": _final_snapshots()})
+
+
+def _final_snapshots() -> list[str]:
+    """Their file names. They show that a destroy has erased a member here."""
+    if mounts.missing(FINAL_SNAPSHOTS, seconds=mounts.BRIEF):
+        return []
+    return sorted(file.name for file in FINAL_SNAPSHOTS.glob("*.db"))
 
 
 def members(request: Request | None = None) -> list[Found]:

@@ -59,7 +59,9 @@ def require_space(paths: Paths, source: Path) -> None:
     except Refusal as refusal:
         refuse(
             Text(
-                "{refusal}, or set {etcd_final_snapshot:false} and run `pulumi up` first",
+                "{refusal}, or set {etcd_final_snapshot:false} and run `pulumi up` first. If the"
+                " destroy has --continue-on-error, it erases the other members, and no update works"
+                " then: `etcd-cluster status` shows the way back",
                 refusal=refusal,
             )
         )

@@ -18,7 +18,11 @@ def uninstalled(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     """The declared instances whose nodes the destroy has uninstalled."""
     if Operation.DESTROY not in previous.under_way:
         return []
-    return [each for each in previous.joining(cluster) if each.name in previous.instances]
+    return [
+        each
+        for each in previous.joining(cluster)
+        if each.name in previous.instances or each.endpoint in previous.endpoints
+    ]
 
 
 def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
@@ -44,7 +48,11 @@ def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     elif not cluster.settings.rm_data:
         yield f"{again} with the data that was kept"
     elif not members:
-        yield f"{again} as a new, empty cluster"
+        yield Text(
+            "{again} as a new, empty cluster, unless {etcd_restore} names a final snapshot or a"
+            " backup",
+            again=again,
+        )
     else:
         yield again + _without_data(previous, gone)
 

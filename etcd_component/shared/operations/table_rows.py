@@ -173,7 +173,7 @@ _TROUBLES = (
         (Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
         (Op.ADOPTION,),
         Outcome.REFUSE,
-        "the alarm NOSPACE is raised, and the state is lost",
+        "the alarm NOSPACE is raised in another tool's cluster, which no state has yet",
         (_MAKE_ROOM_FIRST,),
     ),
     # They also need the agent on every node.
@@ -409,8 +409,8 @@ _UNDER_WAY = (
         "a destroy has deleted root's password from the state",
         (
             Remedy(
-                "to finish it, run {destroy}; to keep members that still serve, adopt them with a"
-                " new stack, as after the loss of a state",
+                "to finish it, run {destroy}; to keep a cluster that has all its members, adopt it"
+                " with a new stack, as after the loss of a state",
                 destroy=remedy.DESTROY,
             ),
         ),

@@ -231,4 +231,6 @@ class ClusterRecord:
         irreversible = {Operation.RESTORE} if self.serving_restored_data else set()
         if self.access.root_generation > 1:
             irreversible.add(Operation.PASSWORD_ROTATION)
+        if self.has_lost_credentials:
+            irreversible.add(Operation.DESTROY)
         return Situation(self.under_way, irreversible=frozenset(irreversible))

@@ -1,0 +1,151 @@
+"""The members that an unfinished destroy has erased, and the way back to their data. Pure.
+
+With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
+other nodes, and deletes the CA and root's password, so no update can continue that cluster. The
+preview, the status, `destroy` and `inspect` all say so with the words of this module.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Final
+from urllib.parse import urlsplit
+
+from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.model.words import join_words
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+
+_PAGE: Final = "docs/operations/destroy.md#members-are-erased"
+_FILE: Final = "./final.db"
+
+
+class Kept(Enum):
+    """What stays of a member's data when it is uninstalled."""
+
+    FINAL_SNAPSHOT = auto()
+    DATA = auto()
+    NOTHING = auto()
+    UNKNOWN = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Remains:
+    """A cluster that has lost members to a destroy."""
+
+    gone: tuple[str, ...]
+    """Their names, or their addresses if the state no longer has the names."""
+    left: Mapping[str, str]
+    """The data directories of the other members, by name."""
+    kept: Kept
+
+    @property
+    def loss(self) -> str:
+        """What has become of the members, as a clause."""
+        count = f"{len(self.gone)} of {len(self.gone) + len(self.left)} members"
+        which = f"{count} ({join_words(self.gone)})"
+        return {
+            Kept.FINAL_SNAPSHOT: f"has erased {which}, after a final snapshot on each node",
+            Kept.DATA: f"has uninstalled {which}, and kept the data",
+            Kept.NOTHING: f"has erased {which}, without a final snapshot",
+            Kept.UNKNOWN: f"has uninstalled {which}",
+        }[self.kept]
+
+
+def remains(record: ClusterRecord) -> Remains | None:
+    """What the state shows; None unless an unfinished destroy has uninstalled a member.
+
+    During an adoption, a destroy hands the members back instead.
+    """
+    if Operation.DESTROY not in record.under_way or record.adoption.is_pending:
+        return None
+    instances = record.instances.values()
+    gone = [each.name for each in instances if not (each.is_claimed or each.lost)]
+    # The cluster's own outputs are deleted last, so they still list the instances that are gone.
+    known = {urlsplit(each.declared_client_url).hostname for each in instances}
+    hosts = (urlsplit(f"//{endpoint}").hostname for endpoint in record.endpoints)
+    gone += [host for host in hosts if host and host not in known]
+    left = {each.name: each.claim.data_dir for each in record.installed if each.claim}
+    return Remains(tuple(gone), left, _kept(record)) if gone else None
+
+
+def _kept(record: ClusterRecord) -> Kept:
+    """Both settings are the same for all members, so those that are left show them."""
+    if not record.installed:
+        return Kept.UNKNOWN
+    if not any(each.removes_data for each in record.installed):
+        return Kept.DATA
+    has_snapshots = all(each.final_snapshot for each in record.installed)
+    return Kept.FINAL_SNAPSHOT if has_snapshots else Kept.NOTHING
+
+
+def removal(*, shares_stack: bool) -> Remedy:
+    """How the stack lets go of a cluster. A destroy would take its other clusters too."""
+    if not shares_stack:
+        return Remedy("run {destroy}", destroy=DESTROY)
+    return Remedy(
+        "{delete} and run {up}",
+        delete=Manual(Action.OTHER, "delete the cluster's declaration"),
+        up=UP,
+    )
+
+
+def way_back(found: Remains, *, shares_stack: bool = False) -> Remedy:
+    """Finish the destroy, and restore the newest data into a new cluster."""
+    declare = Remedy("{step}, ", step=_by_hand("declare the cluster again"))
+    return Remedy(
+        "to get the data back, {save}; {declare}set {restore} and run {up}; then {clients}"
+        " ({page})",
+        save=_save(found, removal(shares_stack=shares_stack)),
+        declare=declare if shares_stack else "",
+        restore=Edit("etcd_restore", {"from": _FILE, "number": 1}),
+        up=UP,
+        clients=_by_hand("give all clients their new files"),
+        page=_PAGE,
+    )
+
+
+def _save(found: Remains, remove: Remedy) -> Remedy:
+    """The steps after which the nodes are free, and the newest data is in one file."""
+    names = join_words([*found.left])
+    newest = _by_hand(
+        f"copy this destroy's final snapshot with the highest revision from {FINAL_SNAPSHOTS} on"
+        f" the nodes to {_FILE}"
+    )
+    if not found.left:
+        unsure = "" if found.kept is Kept.FINAL_SNAPSHOT else " (or else a backup)"
+        return Remedy("{copy}{unsure}; {remove}", copy=newest, unsure=unsure, remove=remove)
+    cure = _by_hand(f"fix what the destroy has failed at on {names}")
+    finish = Remedy("{cure}, and {remove}", cure=cure, remove=remove)
+    if found.kept is Kept.FINAL_SNAPSHOT:
+        # The members that are left may have taken writes since, so their snapshots count too.
+        return Remedy("{finish}; {copy}", finish=finish, copy=newest)
+    last, data = [*found.left.items()][-1]
+    order = ", in that order" if len(found.left) > 1 else ""
+    move = _by_hand("move any data directories away that are left on the nodes")
+    return Remedy(
+        "{stop}, and {copy}; only then {finish}{move}",
+        stop=_by_hand(f"stop etcd on {names}{order}"),
+        copy=_by_hand(f"copy {data}/member/snap/db from {last} to {_FILE}"),
+        finish=finish,
+        move="" if found.kept is Kept.NOTHING else Remedy("; {move}", move=move),
+    )
+
+
+def _by_hand(words: str) -> Manual:
+    return Manual(Action.OTHER, words)
+
+
+def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
+    """What `etcd-cluster destroy` says about a cluster that has lost members; else empty."""
+    found = remains(record)
+    if found is None:
+        return ""
+    return Text(
+        "cluster {name}: an unfinished destroy {loss}; {way}",
+        name=record.name,
+        loss=found.loss,
+        way=way_back(found, shares_stack=shares_stack),
+    )
