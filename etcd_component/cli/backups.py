@@ -201,7 +201,8 @@ def _read(
             held = store.files()
     except (StoreError, InspectionError) as error:
         return False, f"{where}\n  {error}{access.advice(arguments)}"
-    return True, "\n".join((where, *table(listing(cluster.name, held), time.time())))
+    directory = arguments["directory"] if voter else ""
+    return True, "\n".join((where, *table(listing(cluster.name, held), time.time(), directory)))
 
 
 def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:

@@ -15,10 +15,10 @@ from etcd_component.cli.project import pulumi
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import dependents, hand_backs, logins
+from etcd_component.observe import dependents, hand_backs, logins, occupants
 from etcd_component.plan import erased_members, migration
 from etcd_component.preview.dependents import warnings
-from etcd_component.preview.removals import leaving
+from etcd_component.preview.removals import leaving, replaced
 from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
@@ -92,7 +92,9 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
-    if texts := warnings(dependents.harmed(previous, reachable)):
+    facts = dict(dependents.harmed(previous, reachable))
+    others_there = replaced(previous.instances.values(), occupants.among(previous, facts))
+    if texts := [*others_there, *warnings(facts.items())]:
         terminal.say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")

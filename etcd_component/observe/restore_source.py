@@ -20,7 +20,7 @@ from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
-from etcd_component.shared.values.times import described_age, utc
+from etcd_component.shared.values.times import how_old, utc
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
@@ -37,12 +37,12 @@ class FoundBackup:
 
     def __str__(self) -> str:
         entry = self.entry
-        age = described_age(max(time.time() - entry.taken, 0))
+        age = how_old(time.time() - entry.taken)
         keys = "" if entry.keys is None else f", {entry.keys:,} keys"
         version = f", written by etcd {entry.version}" if entry.version else ""
         return (
             f"{entry.name} in {entry.where}, found by {self.instance}: revision"
-            f" {entry.revision:,} of {utc(entry.taken)}, {age} old{keys}{version}"
+            f" {entry.revision:,} of {utc(entry.taken)}, {age}{keys}{version}"
         )
 
 

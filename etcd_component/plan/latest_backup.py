@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from etcd_component.advice.text import Text, join
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.values.times import SKEW, described_age
+from etcd_component.shared.values.times import how_old, is_ahead
 
 _YOUNG = 86400
 """Seconds for which a new cluster may be a replacement that still waits for its data."""
@@ -36,7 +36,8 @@ def choose(
     """
     by_stack: dict[str, list[Candidate]] = {}
     unique = {candidate.name: candidate for candidate in reversed(candidates)}
-    for name in sorted(unique, reverse=True):
+    # A date in the future says nothing about when a backup was taken, so those come last.
+    for name in sorted(unique, key=lambda name: (not _is_ahead(name), name), reverse=True):
         by_stack.setdefault(name.stack, []).append(unique[name])
     history = by_stack.get(stack) or next(iter(by_stack.values()))
     others = [each for each in unique.values() if each.name.stack != history[0].name.stack]
@@ -54,6 +55,10 @@ def choose(
     )
 
 
+def _is_ahead(name: BackupName) -> bool:
+    return is_ahead(name.taken, time.time())
+
+
 def _incomplete(unreadable: Sequence[str]) -> str:
     reasons = join("; ", unreadable)
     return reasons and Text(
@@ -63,8 +68,8 @@ def _incomplete(unreadable: Sequence[str]) -> str:
 
 def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate]) -> str:
     newest = history[0]
-    if newest.name.taken > time.time() + SKEW:
-        return "the newest backup is dated in the future"
+    if any(_is_ahead(each.name) and each.name.revision > newest.name.revision for each in history):
+        return "a backup that is dated in the future has a higher revision than the newest"
     if newest.is_empty and not all(each.is_empty for each in (*history, *others)):
         return "the newest backup has no keys"
     if any(
@@ -78,7 +83,7 @@ def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate]) 
 def _doubtful_stack(
     history: Sequence[Candidate], others: Sequence[Candidate], stack: str, *, is_formed: bool
 ) -> str:
-    newest, oldest = history[0].name, history[-1].name
+    newest, oldest = history[0].name, min(each.name for each in history)
     if newest.stack != stack:
         if others:
             return "there are backups of several stacks, and none of this one"
@@ -98,6 +103,6 @@ def _shortlist(history: Sequence[Candidate]) -> list[Candidate]:
 def _described(candidate: Candidate, stack: str) -> str:
     name = candidate.name
     owner = "this stack" if name.stack == stack else "another stack"
-    age = described_age(max(time.time() - name.taken, 0))
+    age = how_old(time.time() - name.taken)
     empty = ", empty" if candidate.is_empty else ""
-    return f"{name} ({owner}, {age} old{empty}, found by {candidate.found_by})"
+    return f"{name} ({owner}, {age}{empty}, found by {candidate.found_by})"

@@ -6,32 +6,38 @@ from dataclasses import replace
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
-from etcd_component.shared.values.times import described_age
+from etcd_component.shared.values.times import described_age, is_ahead
 from etcd_component.status.results import Finding
 
 _LOOK = by_hand(Action.LOOK, "see `etcd-node backups` on a node")
 
 
-def newest_backups(nodes: Iterable[Facts | str]) -> tuple[BackupFacts, ...]:
+def newest_backups(
+    nodes: Iterable[Facts | str], now: float = float("inf")
+) -> tuple[BackupFacts, ...]:
     """For each target, sorted by name, the newest that any node knows."""
     by_target: dict[str, list[BackupFacts]] = {}
     for facts in nodes:
         for backup in facts.backups if isinstance(facts, Facts) else ():
             by_target.setdefault(backup.target, []).append(backup)
-    return tuple(_merged(backups) for _, backups in sorted(by_target.items()))
+    return tuple(_merged(backups, now) for _, backups in sorted(by_target.items()))
 
 
-def _merged(backups: list[BackupFacts]) -> BackupFacts:
-    taken = max(backup.taken for backup in backups)
+def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
+    def latest(dates: list[int]) -> int:
+        """A date in the future must not hide the true ones. It has a finding of its own."""
+        return max((date for date in dates if date and not is_ahead(date, now)), default=max(dates))
+
+    taken = latest([backup.taken for backup in backups])
     # A node remembers its failure after another one has succeeded.
     failing = [
         backup for backup in backups if backup.error and (backup.failed or backup.taken) >= taken
     ]
     return replace(
         backups[0],
-        since=max(backup.since for backup in backups),
+        since=max((each.since for each in backups if not is_ahead(each.since, now)), default=0),
         taken=taken,
-        verified=max(backup.verified for backup in backups),
+        verified=latest([backup.verified for backup in backups]),
         error=next((backup.error for backup in (*failing, *backups) if backup.error), ""),
         failed=max(backup.failed for backup in backups),
         failures=sum(backup.failures for backup in failing),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 from collections.abc import Iterator
@@ -209,3 +210,26 @@ def test_unusable_directories_are_refused_and_backups_in_them_are_kept(nodes, pr
     assert "The backups in /data/etcd/backups were kept" in stack.destroy().text
     assert shell(nodes, FIRST, "ls -A /data/etcd") == "backups"
     assert f"{name}.db" in shell(nodes, FIRST, "ls /data/etcd/backups")
+
+
+@pytest.mark.slow
+def test_backup_of_the_future_is_reported_passed_over_and_removed(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 1, etcd_backup=True))
+    stack.up()
+    connect(stack)("put", "/before", "1")
+    name, directory = re.search(
+        r"(\S+) is stored in .*directory (\S+)\)", stack.action("backup")
+    ).groups()
+    ahead = re.sub(r"-\d{8}T", "-20990101T", name)
+    shell(nodes, FIRST, f"cd {directory}; for end in db json; do cp {name}.$end {ahead}.$end; done")
+
+    assert "d in the future" in stack.action("backups")
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    assert f"brings back {name}" in stack.preview().text
+    (report,) = json.loads(stack.status("--json").text)["clusters"]
+    (finding,) = report["findings"]
+    assert finding["key"] == "backup-future"
+    for command in re.findall("`(.*?)`", finding["message"]):
+        shell(nodes, FIRST, command)
+    assert stack.status().status == 0
+    assert ahead not in shell(nodes, FIRST, f"ls {directory}")

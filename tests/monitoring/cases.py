@@ -713,6 +713,19 @@ def backups_fail(s: Series, cls: str) -> list[Firing]:
     ]
 
 
+@case()
+def backups_ahead(s: Series, cls: str) -> list[Firing]:
+    """A date in the future does not count as recent."""
+    s.add_cluster(cls)
+    _backups(s, cls, 1e7, 1e7, up=True)
+    target = {"target": "offsite"}
+    verification = f"No recent backup in target offsite was verified by a restore, says {cls}-1"
+    return [
+        Firing("EtcdBackupOld", 1, f"{cls}-1 finds no recent backup in target offsite", target),
+        Firing("EtcdBackupUnverified", 1, verification, target),
+    ]
+
+
 def _defrag_timer(s: Series, cls: str, seq: int, failures: Value, checked: Value) -> None:
     s.put(cls, seq, "etcd_node_defrag_failures", failures)
     s.put(cls, seq, "etcd_node_defrag_checked_timestamp_seconds", checked)

@@ -11,6 +11,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import rendered
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from etcd_component.shared.backups.backup_names import Listing
@@ -33,6 +34,8 @@ class TargetRecord:
     """Why the last attempt failed; empty if it succeeded."""
     failed: int = 0
     """When that attempt failed."""
+    ahead: Sequence[str] = ()
+    """The names of the backups that are dated in the future."""
 
 
 @dataclass
@@ -60,7 +63,11 @@ class Record:
     def save(self, path: Path) -> None:
         """Raises OSError."""
         files.make_directory(path.parent, files.PRIVATE)
-        files.atomic_write(path, f"{json.dumps(asdict(self))}\n", 0o600)
+        document = asdict(self)
+        for target in document["targets"].values():
+            if not target["ahead"]:
+                del target["ahead"]  # An installed agent of release 0.4 would discard the record.
+        files.atomic_write(path, f"{json.dumps(document)}\n", 0o600)
 
     def of(self, name: str) -> TargetRecord:
         """What is known of a target."""
@@ -75,6 +82,7 @@ class Record:
             size=newest.size if newest else 0,
             verified=verified.name.taken if verified else 0,
             count=len(held.backups),
+            ahead=held.ahead,
         )
 
     def note_failure(self, name: str, error: Exception) -> None:

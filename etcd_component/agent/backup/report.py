@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import shutil
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.backup import directory_store
 from etcd_component.agent.backup.record import Record
+from etcd_component.agent.runtime import disks
+from etcd_component.shared.backups import backup_names, future
+from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.protocol.facts import BackupFacts
-from etcd_component.shared.values.times import described_age
+from etcd_component.shared.values.times import how_old
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,14 +42,32 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
     """A line for each target; `now` in seconds since 1970."""
     known = _read(paths)
     if known is None:
-        yield "none are taken here"
+        reason = ": their settings cannot be read" if has_unreadable_settings(paths) else ""
+        yield f"none are taken here{reason}"
         return
-    _, record = known
+    settings, record = known
     for name, target in record.targets.items():
-        newest = f"newest {described_age(now - target.newest)} old" if target.newest else "none yet"
-        verified = f"{described_age(now - target.verified)} old" if target.verified else "none"
+        newest = f"newest {how_old(now - target.newest)}" if target.newest else "none yet"
+        verified = how_old(now - target.verified) if target.verified else "none"
         error = f"; the last attempt failed: {target.error}" if target.error else ""
         yield f"{name}: {newest}, newest verified {verified}{error}"
+        if ahead := _ahead(paths, settings, record, name):
+            yield f"{name}: {future.problem(len(ahead))}; see `etcd-node backups`"
+
+
+def _local_directory(settings: BackupSettings, name: str) -> str:
+    """Empty unless the target is on a disk of this machine."""
+    directory = settings.directories.get(name, "")
+    return "" if not directory or disks.is_remote(Path(directory)) else directory
+
+
+def _ahead(paths: Paths, settings: BackupSettings, record: Record, name: str) -> tuple[str, ...]:
+    """The backups of a target that are dated in the future. A server may hang, so none is asked."""
+    if directory := _local_directory(settings, name):
+        with contextlib.suppress(StoreError):
+            held = directory_store.DirectoryStore(Path(directory)).files()
+            return backup_names.listing(paths.cluster, held, settings.stack).ahead
+    return tuple(record.of(name).ahead)
 
 
 def facts(paths: Paths) -> tuple[BackupFacts, ...]:
@@ -65,11 +88,14 @@ def facts(paths: Paths) -> tuple[BackupFacts, ...]:
             error=target.error,
             failed=target.failed,
             failures=record.failures if target.error else 0,
+            ahead=_ahead(paths, settings, record, name),
+            directory=_local_directory(settings, name),
         )
         for name, target in record.targets.items()
     )
 
 
+_TARGET_UP = "Whether the last attempt to use the target succeeded."
 _OF_TARGETS = {
     "taken_timestamp_seconds": ("newest", "When the newest backup was taken; 0: never."),
     "verified_timestamp_seconds": (
@@ -86,13 +112,17 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     """Add the gauges of backups, if there are any."""
     known = _read(paths)
     if known is None:
+        if has_unreadable_settings(paths):
+            # Without any series, no alert would fire.
+            exposition.head("backup_target_up", _TARGET_UP)
+            exposition.sample("backup_target_up", 0, target="unknown")
         return
     settings, record = known
     for metric, (field, about) in _OF_TARGETS.items():
         exposition.head(f"backup_{metric}", about)
         for name, target in record.targets.items():
             exposition.sample(f"backup_{metric}", getattr(target, field), target=name)
-    exposition.head("backup_target_up", "Whether the last attempt to use the target succeeded.")
+    exposition.head("backup_target_up", _TARGET_UP)
     for name, target in record.targets.items():
         exposition.sample("backup_target_up", not target.error, target=name)
     exposition.gauge("backup_interval_seconds", "Time between two backups.", settings.every)

@@ -32,7 +32,7 @@ def run(run: Run) -> None:
             say(f"{name}: {error}")
             continue
         say(f"{target}:")
-        say("\n".join(table(held, time.time())))
+        say("\n".join(table(held, time.time(), settings.directories.get(name, ""))))
     if not all_answer:
         raise SystemExit(1)
 

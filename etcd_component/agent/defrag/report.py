@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.defrag.record import Record
@@ -11,7 +12,7 @@ from etcd_component.shared.machine.paths import UNITS
 from etcd_component.shared.protocol.facts import DefragFacts
 from etcd_component.shared.space.defrag import rule_in
 from etcd_component.shared.values.sizes import described_size
-from etcd_component.shared.values.times import described_age
+from etcd_component.shared.values.times import how_old, is_ahead
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,8 +25,8 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
     """A line if the node has the timer; `now` in seconds since 1970."""
     if paths.defrag_settings.exists():
         record = Record.load(paths)
-        age, reclaimed = described_age(now - record.finished), described_size(record.reclaimed)
-        last = f"{age} ago, {reclaimed} reclaimed" if record.finished else "none yet"
+        age, reclaimed = how_old(now - record.finished, "ago"), described_size(record.reclaimed)
+        last = f"{age}, {reclaimed} reclaimed" if record.finished else "none yet"
         yield f"{last}; {record.error}" if record.error else last
 
 
@@ -52,7 +53,8 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     if not installed:
         return
     record = Record.load(paths)
-    checked = max(record.checked, installed)
+    # New settings restart the wait, unless a wrong clock has dated them.
+    checked = record.checked if is_ahead(installed, time.time()) else max(record.checked, installed)
     for name, about, value in (
         ("finished_timestamp_seconds", "When the last one ended; 0: never.", record.finished),
         ("reclaimed_bytes", "What the last defragmentation reclaimed.", record.reclaimed),

@@ -47,7 +47,7 @@ def run(run: Run[CatalogOptions]) -> None:
 
 
 def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
-    described: list[str] = []
+    described: list[tuple[str, bool]] = []
     for backup in reversed(target.listing().backups):
         name = backup.name
         if wanted not in {LATEST, str(name)}:
@@ -55,10 +55,12 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
         entry = Entry(
             str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
         )
-        if described.count(name.stack) >= _DESCRIBED:
+        # Backups of the future must not use up the manifests: `latest` means one before them.
+        group = name.stack, backup.is_ahead
+        if described.count(group) >= _DESCRIBED:
             yield entry
         elif whole := _with_manifest(entry, target, backup, wanted, work):
-            described.append(name.stack)
+            described.append(group)
             yield whole
 
 

@@ -30,7 +30,7 @@ from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.restoring import first_revision, over_quota
 from etcd_component.shared.restore.sources import OWN, unreadable
-from etcd_component.shared.values.times import described_age
+from etcd_component.shared.values.times import how_old
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -123,7 +123,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
     prepared = Prepared(options.number, snapshot.name, contents.revision, snapshot.taken, uploaded)
     markers.note_restore_request(paths, options.number, options.request)
     markers.note_prepared_restore(paths, prepared)
-    age = f", {described_age(time.time() - snapshot.taken)} old" if snapshot.taken else ""
+    age = f", {how_old(time.time() - snapshot.taken)}" if snapshot.taken else ""
     say(
         f"{instance.name}: {snapshot.name} is ready to be switched to: revision"
         f" {contents.revision}, {keys} keys{age}"

@@ -366,7 +366,7 @@ groups:
         expr: >-
           max by (cls, ins, ip, job) (etcd_node_defrag_failures) > 0
           or
-          max by (cls, ins, ip, job) (time() - etcd_node_defrag_checked_timestamp_seconds) > 1800
+          max by (cls, ins, ip, job) (abs(time() - etcd_node_defrag_checked_timestamp_seconds)) > 1800
         for: 30m
         labels: { level: "1", severity: WARN, category: etcd }
         annotations:
@@ -455,7 +455,7 @@ groups:
         expr: >-
           (max by (cls, ins, ip) (up{job="etcd-node"}) < 1) unless on (cls, ins) (up{job="etcd"} == 0)
           or
-          max by (cls, ins, ip) (time() - etcd_node_written_timestamp_seconds) > 300
+          max by (cls, ins, ip) (abs(time() - etcd_node_written_timestamp_seconds)) > 300
         for: 5m
         labels: { level: "1", severity: WARN, category: etcd, job: etcd }
         annotations:
@@ -550,7 +550,7 @@ groups:
 
       - alert: EtcdBackupOld
         expr: >-
-          max by (cls, ins, ip, job, target) (time() - etcd_node_backup_taken_timestamp_seconds)
+          max by (cls, ins, ip, job, target) (abs(time() - etcd_node_backup_taken_timestamp_seconds))
           > on (cls, ins) group_left () (2 * max by (cls, ins) (etcd_node_backup_interval_seconds) + 1800)
         for: 10m
         labels: { level: "1", severity: WARN, category: etcd }
@@ -562,7 +562,7 @@ groups:
 
       - alert: EtcdBackupUnverified
         expr: >-
-          max by (cls, ins, ip, job, target) (time() - etcd_node_backup_verified_timestamp_seconds)
+          max by (cls, ins, ip, job, target) (abs(time() - etcd_node_backup_verified_timestamp_seconds))
           > on (cls, ins) group_left ()
           (2 * max by (cls, ins) (etcd_node_backup_verify_interval_seconds > 0) + 86400)
         for: 10m

@@ -10,7 +10,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.restore import begun_source, deletes_former_data, pending
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.values.times import described_age, utc
+from etcd_component.shared.values.times import how_old, utc
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -74,8 +74,8 @@ def _source(restore: Restore, now: datetime) -> str:
     name = BackupName.parse(restore.backup)
     if name is None:
         return "the newest backup"
-    age = described_age(max(now.timestamp() - name.taken, 0))
-    return f"the backup of {utc(name.taken)}, {age} old, at revision {name.revision}"
+    age = how_old(now.timestamp() - name.taken)
+    return f"the backup of {utc(name.taken)}, {age}, at revision {name.revision}"
 
 
 def fence_warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:

@@ -16,7 +16,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.values.times import SKEW
+from etcd_component.shared.values.times import is_ahead
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -86,7 +86,7 @@ class Backup:
     @property
     def is_ahead(self) -> bool:
         """Whether it was taken in the future: a clock was wrong then, or is now."""
-        return self.name.taken > time.time() + SKEW
+        return is_ahead(self.name.taken, time.time())
 
     @property
     def snapshot(self) -> str:
@@ -114,6 +114,11 @@ class Listing:
     """The oldest first."""
     incomplete: tuple[str, ...]
     """Files that belong to no complete backup."""
+
+    @property
+    def ahead(self) -> tuple[str, ...]:
+        """The names of the backups that are dated in the future."""
+        return tuple(str(backup.name) for backup in self.backups if backup.is_ahead)
 
     @property
     def newest(self) -> Backup | None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.values.times import described_age
+from etcd_component.shared.backups import future
+from etcd_component.shared.values.times import described_age, is_ahead
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -16,8 +17,11 @@ _COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": 
 _KIB = 1024
 
 
-def table(held: Listing, now: float) -> Iterator[str]:
-    """The backups of a target as lines, the newest first; `now` in seconds since 1970."""
+def table(held: Listing, now: float, directory: str = "") -> Iterator[str]:
+    """The backups of a target as lines, the newest first; `now` in seconds since 1970.
+
+    `directory` is that of a target on a node.
+    """
     if not held.backups:
         yield "  no backup"
         return
@@ -26,13 +30,17 @@ def table(held: Listing, now: float) -> Iterator[str]:
     for row in rows:
         cells = [f"{cell:{to}{width}}" for cell, to, width in zip(row, _COLUMNS.values(), widths)]
         yield f"  {'  '.join(cells)}".rstrip()
+    if ahead := [str(each.name) for each in held.backups if is_ahead(each.name.taken, now)]:
+        yield f"  {future.problem(len(ahead))}."
+        removal = future.removal(ahead, "this target", directory)
+        yield "  If all clocks are right now, take a new backup, then " + removal
 
 
 def _cells(backup: Backup, now: float) -> tuple[str, ...]:
     name = backup.name
     return (
         str(name),
-        described_age(max(now - name.taken, 0)),
+        described_age(now - name.taken),
         _size(backup.size),
         "yes" if backup.is_verified else "before encryption" if backup.is_tested else "no",
         "yes" if backup.is_encrypted else "no",

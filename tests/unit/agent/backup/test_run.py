@@ -712,6 +712,7 @@ def test_backups_from_the_future_do_not_displace_the_new_one(member):
     for member.now in (NOW + 30 * DAY, NOW + 31 * DAY, NOW):
         member.run()
     assert [each.is_ahead for each in member.stores["one"].listing.backups] == [False, True, True]
+    assert len(report.facts(member.machine.paths)[0].ahead) == 2
 
 
 def test_a_target_that_has_not_failed_is_pruned_only_after_a_new_backup(member, monkeypatch):
@@ -724,3 +725,12 @@ def test_a_target_that_has_not_failed_is_pruned_only_after_a_new_backup(member, 
     with pytest.raises(Refusal, match="access denied"):
         member.run()
     assert len(member.stores["one"].listing.backups) == 2
+
+
+def test_unreadable_settings_are_reported_and_raise_an_alert(member):
+    paths, exposition = member.machine.paths, Exposition('ins="etcd-1"')
+    assert not report.has_unreadable_settings(paths)
+    paths.backup_settings.write_text("{")
+    assert "cannot be read" in next(report.lines(paths, NOW))
+    report.add_metrics(exposition, paths)
+    assert 'target="unknown"} 0' in exposition.text

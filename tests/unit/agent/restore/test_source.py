@@ -99,6 +99,13 @@ def test_backup_taken_before_a_restore_is_never_the_latest(stores, capsys):
     assert [entry.taken for entry in search(capsys, NAME)[0]] == [NOW]
 
 
+def test_backups_of_the_future_leave_the_latest_its_manifest(stores, capsys):
+    add(stores["near"], HOUR)
+    for seconds in range(4):
+        add(stores["near"], 2 * NOW + seconds)
+    assert search(capsys)[0][-1].version
+
+
 def test_damaged_backup_is_fetched_from_another_target(stores, tmp_path, capsys):
     backup = add(stores["near"], NOW, stored_size=19)
     add(stores["far"], NOW)

@@ -1,0 +1,31 @@
+"""What to do about backups that are dated in the future.
+
+No node deletes them by itself: to a node whose clock is behind, every backup looks like that.
+"""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+def problem(count: int) -> str:
+    """What so many of them mean."""
+    subject = "1 backup is" if count == 1 else f"{count} backups are"
+    return f"{subject} dated in the future, and neither counted as recent nor pruned"
+
+
+def removal(names: Sequence[str], target: str, directory: str = "", instance: str = "") -> Remedy:
+    """The step that deletes them from a target, which may be a `directory` on a node."""
+    patterns = [f"{name}.*" for name in names]
+    if not directory:
+        return by_hand(Action.OTHER, f"delete the files {', '.join(patterns)} in {target}")
+    # With `sudo rm`, the login's shell could not expand the patterns.
+    script = f"cd {shlex.quote(directory)} && rm -f {' '.join(patterns)}"
+    command = Command(f"sh -c {shlex.quote(script)}", instance)
+    return Remedy("run {command} as root on that node", command=command)

@@ -1,0 +1,71 @@
+"""Findings about backups that are dated in the future. Pure.
+
+A deletion is advised only if the clocks of both the node and this machine say so.
+"""
+
+from collections.abc import Iterator, Mapping
+
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
+from etcd_component.shared.backups import future
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.protocol.facts import BackupFacts, Facts
+from etcd_component.shared.values.times import how_old, is_ahead
+from etcd_component.status.results import Finding
+
+_KEY = "backup-future"
+_KEEP = by_hand(Action.REFER, "keep every backup until the cluster serves again")
+
+
+def future_findings(
+    nodes: Mapping[str, Facts], now: float, cluster: str, voter: str
+) -> Iterator[Finding]:
+    """`nodes` are by instance. `voter` can take a backup; it is empty without a quorum."""
+    take = f"etcd-node backup --cluster {cluster}"
+    shared: dict[str, list[BackupFacts]] = {}
+    for name, facts in nodes.items():
+        for target in facts.backups:
+            if target.directory and (names := _confirmed([target], now)):
+                remedy = Remedy(
+                    "take a new one with {take}, then {remove}",
+                    take=Command(take, name),
+                    remove=future.removal(names, target.target, target.directory, name),
+                )
+                yield Finding(
+                    _KEY, _problem(target.target, names), remedy if voter else _KEEP, name
+                )
+            elif is_ahead(target.taken, now):
+                yield _wrong_clock(name, target, now, take)
+            elif not target.directory:
+                shared.setdefault(target.target, []).append(target)
+    for place, views in sorted(shared.items()):
+        # The nodes that know the newest backup have listed the target last.
+        newest = max(view.taken for view in views)
+        if names := _confirmed([view for view in views if view.taken == newest], now):
+            remedy = Remedy(
+                "{remove}, then run {take} on a node",
+                remove=future.removal(names, f"the backup target {place}"),
+                take=Command(take, voter),
+            )
+            yield Finding(_KEY, _problem(place, names), remedy if voter else _KEEP)
+
+
+def _confirmed(views: list[BackupFacts], now: float) -> list[str]:
+    names = {BackupName.parse(name) for view in views for name in view.ahead}
+    return sorted(str(name) for name in names if name and is_ahead(name.taken, now))
+
+
+def _problem(target: str, names: list[str]) -> str:
+    return f"in target {target}, {future.problem(len(names))}"
+
+
+def _wrong_clock(name: str, target: BackupFacts, now: float, take: str) -> Finding:
+    problem = (
+        f"its newest backup in target {target.target} is {how_old(now - target.taken)}: its clock"
+        " is or was ahead, or this machine's is behind"
+    )
+    remedy = Remedy(
+        "{clocks}, then run {take} on that node",
+        clocks=Manual(Action.SET_CLOCK, f"correct the clocks of {name} and of this machine", name),
+        take=Command(take, name),
+    )
+    return Finding(_KEY, problem, remedy.as_partial(), name)
