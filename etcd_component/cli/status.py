@@ -4,8 +4,12 @@ import json
 import os
 import shutil
 import sys
+from dataclasses import replace
 
 from etcd_component.cli import terminal
+from etcd_component.cli.project import selected_stack
+from etcd_component.model.errors import ReportedError
+from etcd_component.status.fix import steps_of
 from etcd_component.status.formats import as_json, as_text
 from etcd_component.status.survey import status
 
@@ -15,6 +19,8 @@ _MAX_WIDTH = 118
 def run(stack: str, *, print_json: bool, no_ssh: bool) -> int:
     """Print a report for each cluster; return the worst exit status. Raises ReportedError."""
     reports = status(stack, over_ssh=not no_ssh)
+    if any(map(steps_of, reports)) and not _is_selected(stack):
+        reports = [replace(report, stack=stack) for report in reports]
     if print_json:
         terminal.verbatim(json.dumps(as_json(stack, reports), indent=2))
     else:
@@ -22,3 +28,11 @@ def run(stack: str, *, print_json: bool, no_ssh: bool) -> int:
         width = min(shutil.get_terminal_size((_MAX_WIDTH, 0)).columns, _MAX_WIDTH)
         terminal.verbatim(as_text(reports, width=width, colour=colour), end="")
     return max(report.exit for report in reports)
+
+
+def _is_selected(stack: str) -> bool:
+    """Whether a command that names no stack would act on this one."""
+    try:
+        return selected_stack() == stack
+    except ReportedError:
+        return False

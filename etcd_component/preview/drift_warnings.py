@@ -35,6 +35,8 @@ def warnings(
     if findings:
         if all(finding.key == "not-inspected" for finding in findings):
             verdict = "was not fully checked for drift (`etcd-cluster status` waits longer)"
+        elif any(finding.trouble for finding in findings):
+            verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
         else:
             verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
         lines = [f"cluster {report.cluster.name} {verdict}:"]

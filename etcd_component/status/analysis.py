@@ -5,7 +5,6 @@ from dataclasses import replace
 from itertools import chain
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Remedy
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.observation.member import ObservedMember
@@ -21,6 +20,7 @@ from etcd_component.status.member_findings import member_findings
 from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
+from etcd_component.status.silence import not_inspected
 from etcd_component.status.situation import admitted, situation_of
 from etcd_component.status.symptoms import causes_first
 from etcd_component.status.unfinished import with_unfinished
@@ -87,9 +87,7 @@ def analyze(observation: Observation) -> Report:
 def _not_inspected(observation: Observation, rows: tuple[Row, ...]) -> Iterator[Finding]:
     for row in rows:
         if isinstance(reason := observation.facts.get(row.name), str):
-            remedy = Remedy("if it is off, {start}", start=row.start_machine)
-            problem = f"node not inspected: {reason}"
-            yield Finding("not-inspected", problem, remedy, row.name)
+            yield not_inspected(row, reason)
 
 
 def _rows(observation: Observation) -> tuple[Row, ...]:
@@ -134,7 +132,9 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
     rows += [
         row(entry.name or f"{entry.id:x}", None, entry, entry.client_url) for entry in unmatched
     ]
-    return tuple(rows)
+    causes = [each for each in cause_findings(tuple(rows)) if each.is_cause]
+    ailing = {name for cause in causes for name in cause.explains}
+    return tuple(replace(each, is_ailing=each.name in ailing) for each in rows)
 
 
 def _lag(status: ObservedMember, leader: int | None) -> int | None:

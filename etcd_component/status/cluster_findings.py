@@ -12,6 +12,14 @@ from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Observation, Row
 
 _AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
+_CHECK_LOGIN = Remedy(
+    "",
+    look=Manual(
+        Action.LOOK,
+        "if etcd rejects root's password, follow docs/operations/root-password.md#if-it-is-lost;"
+        " otherwise the cause is unknown, so read etcd's journal on the leader",
+    ),
+)
 
 
 def cluster_findings(
@@ -19,7 +27,9 @@ def cluster_findings(
 ) -> Iterator[Finding]:
     """The findings about an observed cluster."""
     status = observation.status
-    first = next((row for row in rows if row.declared and not row.declared.learner), None)
+    voters = [row for row in rows if row.declared and not row.declared.learner]
+    # A repair of any voter applies the users and roles again, but it fails on one that is down.
+    first = min(voters, key=lambda row: not row.observed.healthy, default=None)
     message = "authentication is disabled: any client with a certificate has full access"
     if not status.rbac and observation.cluster.is_auth_off:
         logins = Manual(Action.OTHER, "give the clients their logins")
@@ -32,7 +42,7 @@ def cluster_findings(
             "rbac-on", "authentication was enabled outside the stack", _AUTH_ON, note=True
         )
     if has_quorum and status.members is None:
-        yield Finding("no-list", f"members and alarms are unknown: {status.error}")
+        yield Finding("no-list", f"members and alarms are unknown: {status.error}", _CHECK_LOGIN)
     if first:
         yield from _access_findings(observation, first)
     corrupt = [alarm.member_id for alarm in status.alarms if alarm.kind == CORRUPT]
@@ -46,13 +56,20 @@ def cluster_findings(
             remedy = Remedy("run {defrag}", defrag=DEFRAG)
             yield Finding("alarm", "alarm NOSPACE: writes are rejected", remedy, member)
         else:
-            look = by_hand(Action.LOOK, "see `etcdctl alarm list`")
+            look = Remedy("see {alarms}", alarms=Command("etcdctl alarm list")).as_partial()
             yield Finding("alarm", f"alarm {alarm.kind}", look, member)
 
 
 _FIND_MAJORITY = Remedy(
-    "{compare}, and raise {etcd_rejoin} on one that differs from the majority",
-    compare=Manual(Action.OTHER, "compare the members with `etcdctl endpoint hashkv --cluster`"),
+    "compare the members with {compare}, and raise {etcd_rejoin} on one that differs from the"
+    " majority",
+    compare=Command("etcdctl endpoint hashkv --cluster"),
+    rejoin=Manual(
+        Action.DECIDE,
+        Text(
+            "raise {etcd_rejoin} on the member that differs from the majority, and run `pulumi up`"
+        ),
+    ),
 )
 
 
@@ -66,6 +83,9 @@ def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> F
         problem = "alarm CORRUPT of a member that has left the cluster"
         remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
         return Finding("alarm", problem, remedy, f"{member_id:x}")
+    if row.declared is None:
+        remedy = by_hand(Action.REFER, "remove that member first")
+        return Finding("alarm", "alarm CORRUPT", remedy, row.name)
     # The member itself may be down; after a start the version is "not_decided".
     versions = filter(numbers, (row.observed.cluster_version for row in rows))
     if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from etcd_component.advice.remedy import Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, DefragFacts
 from etcd_component.status.results import Finding, Row
@@ -31,4 +32,8 @@ def defrag_findings(rows: Iterable[Row]) -> Iterator[Finding]:
             yield row.repairable("defrag-timer", Text("the timer of {etcd_defrag} does not run"))
         elif timer.failures:
             is_new = timer.failures < _PATIENCE
-            yield Finding("defrag-failed", timer.error, member=row.name, note=is_new)
+            words = "find out what stops the defragmentation (docs/operations/defrag.md): "
+            look = Manual(Action.LOOK, words + timer.error.removesuffix("."), row.name)
+            yield Finding(
+                "defrag-failed", timer.error, Remedy("", look=look), row.name, note=is_new
+            )

@@ -1,29 +1,135 @@
-"""Chooses the steps that close a report: those for the finding to deal with first. Pure."""
+"""Chooses the steps that close a report: those for the problem to deal with first. Pure."""
 
-from etcd_component.advice.remedy import UP, Edit, Step
-from etcd_component.status.results import RemedyKind, Report
+import shlex
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from enum import IntEnum, auto
+
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.desired import DesiredCluster
+from etcd_component.status.restore_findings import TWO_CLUSTERS
+from etcd_component.status.results import Finding, RemedyKind, Report
+from etcd_component.status.symptoms import OUTAGES
+from etcd_component.status.unfinished import key_of
+
+_UNFINISHED = frozenset(map(key_of, Operation))
+
+
+class _Urgency(IntEnum):
+    """The order in which problems are fixed. An earlier one can make a later cure fail."""
+
+    SPLIT_BRAIN = auto()
+    CAUSE = auto()
+    ALARM = auto()
+    SILENT_MACHINE = auto()
+    UNFINISHED = auto()
+    OUTAGE = auto()
+    OBSTACLE = auto()
+    """The table holds the cure back, and the steps only clear its way."""
+    UNEXPLAINED_OUTAGE = auto()
+    OTHER = auto()
+    UNEXPLAINED = auto()
 
 
 def steps_of(report: Report) -> tuple[Step, ...]:
     """What to do now, in order; empty if there is nothing to do."""
-    first = next((each for each in report.findings if each.steps and not each.note), None)
-    if first is None:
-        return ()
-    return first.steps if first.kind is RemedyKind.MANUAL else (*counters(report), UP)
+    problems = [each for each in report.findings if not each.note and each.own_steps]
+    if problems:
+        steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
+    else:
+        steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
+    return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
 
 
-def counters(report: Report) -> list[Edit]:
-    """The raised counters that the findings ask for, at most one for each host."""
-    raised = {
-        (step.instance, step.parameter): step
-        for finding in report.findings
-        for step in finding.steps
-        if isinstance(step, Edit)
-    }
-    # A rejoin installs all files again, so it needs no repair.
-    edits = (
-        raised.get((row.name, "etcd_rejoin")) or raised.get((row.name, "etcd_repair"))
-        for row in report.rows
-        if row.declared
+def _urgency(finding: Finding, report: Report) -> _Urgency:
+    key, has_cure = finding.key, bool(finding.steps)
+    if finding.is_held_back:
+        return _Urgency.OBSTACLE if has_cure else _Urgency.UNEXPLAINED
+    # Drift may be why a member fails, so it is repaired before anything is investigated.
+    unhealthy = {row.name for row in report.rows if not row.observed.healthy}
+    is_outage = key in OUTAGES or (
+        finding.member in unhealthy and finding.kind is RemedyKind.REPAIR
     )
-    return [edit for edit in edits if edit]
+    applies = {
+        _Urgency.SPLIT_BRAIN: key in {TWO_CLUSTERS, "former-member"},
+        _Urgency.CAUSE: finding.is_cause or key in {"not-mounted", "disk-full", "other-member"},
+        _Urgency.ALARM: key == "alarm",
+        _Urgency.SILENT_MACHINE: key == "no-answer" and has_cure,
+        _Urgency.UNFINISHED: key in _UNFINISHED,
+        _Urgency.OUTAGE: is_outage and has_cure,
+        _Urgency.UNEXPLAINED_OUTAGE: is_outage or key == "no-list",
+        _Urgency.OTHER: has_cure,
+    }
+    return next((urgency for urgency in applies if applies[urgency]), _Urgency.UNEXPLAINED)
+
+
+def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
+    """The steps for one problem, and for the others that can be fixed along with it."""
+    steps: list[Step]
+    if first.kind is RemedyKind.MANUAL:
+        alike = [each for each in problems if _shape(each) == _shape(first)]
+        # Step by step, so that one update follows all edits.
+        stages = zip(*(each.own_steps for each in alike), strict=True)
+        steps = [step for stage in stages for step in _unique(stage)]
+    else:
+        by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
+        checks = (step for each in by_update for step in each.own_steps if isinstance(step, Manual))
+        steps = [*_unique(checks), *counters(by_update), UP]
+    if UP not in steps:
+        return steps
+    # An update fails at a node that it cannot log in to, or whose etcd does not become ready.
+    edited = {step.instance for step in steps if isinstance(step, Edit)}
+    is_on_all = not edited or "" in edited
+    doubts = (
+        step
+        for each in problems
+        if each.key == "not-inspected" or (each.key == "unit-down" and not (edited or each.steps))
+        if is_on_all or each.member in edited
+        for step in each.own_steps
+    )
+    return [*_unique(doubts), *steps]
+
+
+def _shape(finding: Finding) -> tuple[str, list[Action | type]]:
+    return finding.key, [
+        step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
+    ]
+
+
+def _unique(steps: Iterable[Step]) -> list[Step]:
+    """An edit may have a dictionary as its value, so steps cannot be hashed."""
+    listed = list(steps)
+    return [step for index, step in enumerate(listed) if step not in listed[:index]]
+
+
+def counters(findings: Iterable[Finding]) -> list[Edit]:
+    """The raised counters that the findings ask for, at most one for each host."""
+    edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
+    # A rejoin installs all files again, so it replaces a repair.
+    raised = {
+        edit.instance: edit
+        for parameter in ("etcd_repair", "etcd_rejoin")
+        for edit in edits
+        if edit.parameter == parameter and edit.instance
+    }
+    return sorted(raised.values(), key=lambda edit: int(edit.instance.rpartition("-")[2]))
+
+
+def _runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
+    """A command for this machine with all that it needs to reach this cluster and no other."""
+    if not isinstance(step, Command) or step.instance:
+        return step
+    program, command, *rest = step.line.split(" ")
+    named = [shlex.quote(stack)] if stack else []
+    only = ["--cluster", cluster.name] if cluster.shares_stack else []
+    words = [step.line]
+    if program == "pulumi" and stack:
+        words += ["--stack", *named]
+    elif program == "etcd-cluster":
+        words = [program, command, *named, *rest]
+        words += only if step.line.startswith(DEFRAG.line) else []
+    elif program == "etcdctl":
+        login = " ".join(["etcd-cluster etcdctl", *named, *only])
+        words = [f'eval "$({login})" &&', step.line]
+    return replace(step, line=" ".join(words))

@@ -5,20 +5,19 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, replace
 from datetime import UTC, datetime
 from typing import Any
-from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, either, render
+from etcd_component.advice.text import render
 from etcd_component.model import deprecated
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
-from etcd_component.status import defrag, fix, zones
+from etcd_component.status import defrag, fix, fix_text, zones
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
-from etcd_component.status.results import ExitStatus, Finding, RemedyKind, Report, Row
+from etcd_component.status.results import ExitStatus, Finding, Report, Row
 from etcd_component.status.unfinished import key_of
 
 _COLUMNS = (
@@ -69,7 +68,7 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
         yield "No drift."
     for finding in _without_repeats(report.findings):
         yield from _finding_lines(finding, report.cluster.terms, width)
-    yield from _fix_lines(report)
+    yield from fix_text.lines(fix.steps_of(report), report.cluster, width)
 
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
@@ -180,42 +179,9 @@ def _finding_lines(finding: Finding, terms: Terms, width: int) -> Iterator[str]:
     yield from (f"      {line}" for line in finding.diff)
 
 
-def _fix_lines(report: Report) -> list[str]:
-    terms = report.cluster.terms
-    if lines := [f"    {render(line, terms)}" for line in edits(report)]:
-        heading = Text("Fix: set this in the {inventory}, then run `pulumi up`:")
-        return ["", render(heading, terms), "", *lines]
-    if any(finding.kind is RemedyKind.UP for finding in report.findings):
-        return ["", "Fix: run `pulumi up`."]
-    return []
-
-
 def edits(report: Report) -> Iterator[str]:
     """The lines of the inventory, one for each host, that fix what a raised number fixes."""
-    for row in report.rows:
-        if row.declared is None:
-            continue
-        raised = {
-            step.parameter: step
-            for finding in report.findings
-            for step in finding.steps
-            if isinstance(step, Edit) and step.instance == row.name
-        }
-        # A rejoin installs all files again, so it needs no repair.
-        if not (edit := raised.get("etcd_rejoin") or raised.get("etcd_repair")):
-            continue
-        seq = row.name.rpartition("-")[2]
-        address = urlsplit(row.declared.client_url).hostname or ""
-        host = f'"{address}"' if ":" in address else address
-        yield either(
-            f"{host}: {{ etcd_seq: {seq}, {edit.render(Terms.INVENTORY)} }}",
-            Text(
-                "{edit} on the node with {etcd_seq:{seq}} ({address})",
-                edit=edit,
-                seq=seq,
-                address=address,
-            ),
-        )
+    return (fix_text.host_line(edit, report.cluster) for edit in fix.counters(report.findings))
 
 
 def as_json(stack: str, reports: Sequence[Report]) -> dict[str, Any]:

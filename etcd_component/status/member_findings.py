@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import (
     DEFRAG,
-    NO_REMEDY,
     UP,
     Action,
     Change,
@@ -13,10 +12,8 @@ from etcd_component.advice.remedy import (
     Edit,
     Manual,
     Remedy,
-    by_hand,
 )
 from etcd_component.advice.text import Text
-from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.values.times import DAY
@@ -24,6 +21,7 @@ from etcd_component.status.desired import DesiredMember
 from etcd_component.status.node_findings import node_findings
 from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, RemedyKind, Row
+from etcd_component.status.silence import no_answer, not_inspected
 
 EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
@@ -36,11 +34,14 @@ _GROW = Remedy(
 ).otherwise(
     Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))
 )
-_REPLACE_KEPT = by_hand(
-    Action.DECIDE,
-    Text(
-        "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
-        " generated CA and set {etcd_ca_signing} to its number"
+_REPLACE_KEPT = Remedy(
+    "no update renews a kept certificate: {choose}",
+    choose=Manual(
+        Action.DECIDE,
+        Text(
+            "set {etcd_ca_key}, or let all clients trust the generated CA and set"
+            " {etcd_ca_signing} to its number; then run `pulumi up`"
+        ),
     ),
 )
 
@@ -52,9 +53,11 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
         if member is None:
             continue
         yield from _membership_findings(row, member)
-        yield from _health_findings(row, member, observation.time, rows)
+        ssh_error = facts if isinstance(facts, str) else ""
+        yield from _answer_findings(row, member, observation.time, rows, ssh_error)
+        yield from _health_findings(row, member, observation.time)
         if isinstance(facts, str):
-            yield Finding("not-inspected", f"node not inspected: {facts}", member=row.name)
+            yield not_inspected(row, facts)
         elif member.files is None:
             message = "the last `pulumi up` ended before this member was complete"
             yield Finding("not-finished", message, RUN_UPDATE, row.name)
@@ -63,7 +66,9 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
             now = observation.time
             is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):
-                is_symptom = finding.kind == RemedyKind.REPAIR or row.is_waiting
+                is_symptom = (
+                    finding.kind == RemedyKind.REPAIR or not finding.steps or row.is_waiting
+                )
                 if not (is_locked_out and finding.key == "unit-down" and is_symptom):
                     yield finding
 
@@ -83,14 +88,20 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
         yield row.repairable("is-learner", "is a learner, but declared as a voter")
     elif member.learner and not entry.is_learner:
         remedy = Remedy(
-            "etcd cannot demote a voter: {fix}",
-            fix=Manual(Action.OTHER, "remove the member, then add it again", row.name),
+            "etcd cannot demote a voter: remove the member, then add it again",
+            remove=Manual(
+                Action.OTHER, Text("delete the {line} of {name}", name=row.name), row.name
+            ),
+            up=UP,
+            add=Manual(Action.OTHER, Text("declare its machine again, with a new {etcd_seq}")),
+            again=UP,
         )
         yield Finding("is-voter", "is a voter, but declared as a learner", remedy, row.name)
     if member.peer_url not in entry.peer_urls:
         peer = ",".join(entry.peer_urls)
         message = f"its peer URL in the cluster is {peer} instead of {member.peer_url}"
-        yield Finding("peer-url", message, member=row.name)
+        update = Command(f"etcdctl member update {entry.id:x} --peer-urls={member.peer_url}")
+        yield Finding("peer-url", message, Remedy("run {update}", update=update), row.name)
 
 
 def _first_der(pem: str) -> bytes:
@@ -109,7 +120,7 @@ def _has_postdated_ca(member: DesiredMember, now: float) -> bool:
 
 
 def _answer_findings(
-    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
+    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...], ssh_error: str
 ) -> Iterator[Finding]:
     status = row.observed
     is_kept = member.files is not None and member.files.is_kept
@@ -120,37 +131,31 @@ def _answer_findings(
         problem = "its CA has expired, so it accepts no new connection"
         remedy = Remedy(
             "{up} renews a generated CA, and one of your own once {etcd_ca_cert} is a valid one",
+            own=Manual(
+                Action.DECIDE, Text("if the CA is your own, set {etcd_ca_cert} to a valid one")
+            ),
             up=UP,
         )
         yield Finding("ca-expired", problem, remedy, row.name)
     elif _has_postdated_ca(member, now):
         problem = "its CA is not valid yet, because a clock was ahead or this machine's is behind"
-        remedy = Remedy("check the clocks; then {up} issues a generated CA again", up=UP)
+        remedy = Remedy(
+            "check the clocks; then {up} issues a generated CA again",
+            check=Manual(Action.LOOK, "check the clocks of this machine and of the nodes"),
+            up=UP,
+        )
         yield Finding("ca-postdated", problem, remedy, row.name)
     elif status.expired:
         problem = "its certificate has expired"
         yield Finding("certificate-expired", problem, _RENEW, row.name)
     elif status.error:
-        is_active = row.facts is not None and row.facts.unit == "active"
-        problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
-        if row.facts is None:
-            remedy = Remedy("", start=row.start_machine).otherwise(NEW_ADDRESS)
-        else:
-            # A unit that is down has a finding of its own.
-            remedy = NEW_ADDRESS if is_active else NO_REMEDY
-        yield Finding(
-            "no-answer", f"{problem} at {row.observed.address}: {status.error}", remedy, row.name
-        )
+        yield no_answer(row, ssh_error)
     elif not status.healthy:
-        yield Finding(
-            "not-healthy", f"unhealthy: {row.observed.health}", regain_quorum(row, rows), row.name
-        )
+        remedy = regain_quorum(row, rows) or row.unknown_cause
+        yield Finding("not-healthy", f"unhealthy: {row.observed.health}", remedy, row.name)
 
 
-def _health_findings(
-    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
-) -> Iterator[Finding]:
-    yield from _answer_findings(row, member, now, rows)
+def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
     status = row.observed
     if status.error:
         return
@@ -163,7 +168,9 @@ def _health_findings(
         message = f"runs etcd {status.version} instead of {member.version}"
         yield row.repairable("version-running", message)
     if row.lag is not None and row.lag >= LAG:
-        yield Finding("lag", f"{row.lag} Raft entries behind the leader", member=row.name)
+        yield Finding(
+            "lag", f"{row.lag} Raft entries behind the leader", row.unknown_cause, row.name
+        )
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"

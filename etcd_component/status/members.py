@@ -103,6 +103,7 @@ def query_member(
         return ObservedMember(
             error=_reason(error),
             reached=reached,
+            is_silent=reached and isinstance(error, AnswerTimeout),
             expired=isinstance(error, CertificateExpired),
             certificate=der,
             expires=expires,

@@ -4,11 +4,9 @@ import difflib
 import hashlib
 import re
 from collections.abc import Iterator
-from dataclasses import replace
 
-from etcd_component.advice.remedy import UP, Action, Command, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.adoption.adoption_record import FINISHED, SWITCHED
 from etcd_component.shared.members.divergence import PROBLEM
@@ -17,19 +15,16 @@ from etcd_component.status.desired import Files
 from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import RUN_UPDATE, Finding, Row
+from etcd_component.status.unit_down import unit_down
 
 DEPENDENT_UNIT = "dependent-unit"
 
 _FIXED_BY_ROLLOUT = {"restart-pending", "version-linked"}
 _DELETE_STACK = by_hand(
     Action.DECIDE,
-    "If that stack has adopted the cluster, delete this one with `pulumi stack rm --force`",
+    "if the other stack has adopted the cluster, delete this one with `pulumi stack rm --force`",
 )
 _MAX_DIFF_LINES = 6
-_FIXED_ON_THE_NODE = re.compile(
-    "read-only file system|no space left|disk quota exceeded|address already in use"
-)
-"""Reasons why etcd does not start that a repair of the stack's files does not remove."""
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
 """etcd's errors for data that differs from that of the others, whichever side has lost writes."""
 
@@ -48,7 +43,7 @@ def node_findings(
         return
     if facts.owner not in {files.owner, ""}:
         message = "the node is claimed by another stack, which alone can change it"
-        yield Finding("owner", message, _DELETE_STACK, row.name, separator=". ")
+        yield Finding("owner", message, _DELETE_STACK, row.name, explains=(row.name,))
         return  # Its files are the other stack's, and no repair would be accepted.
     for dependent in facts.dependents:
         yield Finding(
@@ -71,11 +66,14 @@ def node_findings(
         message = "it belongs to its former unit: a hand-back or a destroy was interrupted"
         yield row.repairable("former-unit", message)
         return
-    yield from _data_findings(row, facts, rows)
-    findings = [
+    yield from _data_findings(row, facts, rows, is_applied=files.rolled_out and not row.is_changing)
+    drift = [
         *_file_findings(row, files, facts),
         *(row.repairable("version-linked", text) for text in _version_problems(version, facts)),
-        *_unit_findings(row, facts, rows),
+    ]
+    findings = [
+        *drift,
+        *_unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes)),
         *_exporter_findings(row, files, facts),
         *_fence_findings(row, files, facts),
         *_former_tool_findings(row, facts),
@@ -95,15 +93,19 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
             f" {files.data_dir}"
         )
         return row.repairable("reinstalled", message)
-    problem = Text(
-        "the node was wiped or replaced: {gone} gone, but it is still a member of the cluster (if"
-        " its machine only has a new address, write that in its {line})",
-        gone="its files and its data are" if row.is_bare else "its data is",
+    gone = "its files and its data are" if row.is_bare else "its data is"
+    problem = (
+        f"the node was wiped or replaced: {gone} gone, but it is still a member of the cluster"
     )
+    if row.is_bare:
+        # Nothing of ours is there, so another machine may have got the address.
+        problem += Text(" (if its machine only has a new address, write that in its {line})")
     return rejoin_finding("wiped", problem, row, rows)
 
 
-def _data_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Finding]:
+def _data_findings(
+    row: Row, facts: Facts, rows: tuple[Row, ...], *, is_applied: bool
+) -> Iterator[Finding]:
     if facts.stage == "lost":
         content = "only a part of the member" if facts.data == "part" else "no member"
         problem = f"DATA LOST: the data directory holds {content}"
@@ -112,6 +114,9 @@ def _data_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         else:
             problem += " (if its disk is only not mounted, mount it)"
         yield rejoin_finding("data-lost", problem, row, rows)
+    elif facts.stage != "joined" and facts.data == "whole" and is_applied:
+        # An update without an edit would run no step.
+        yield row.repairable("not-joined", "has not joined the cluster yet")
     elif facts.stage != "joined":
         yield Finding("not-joined", "has not joined the cluster yet", RUN_UPDATE, row.name)
 
@@ -154,9 +159,10 @@ def _version_problems(desired: str, facts: Facts) -> Iterator[str]:
         yield f"the binary installed as etcd {facts.version} is version {facts.reported}"
 
 
-def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Finding]:
+def _unit_findings(
+    row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
+) -> Iterator[Finding]:
     crash = facts.crash
-    lacks_address = "cannot assign requested address" in crash
     if facts.stage == "lost" and facts.unit != "active":
         # It does not start without its data, whatever a repair does.
         yield Finding("unit-down", f"its systemd unit is {facts.unit}", member=row.name)
@@ -169,19 +175,8 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         yield Finding("unit-down", problem, remedy, row.name)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
-    elif facts.unit != "active" and (lacks_address or _FIXED_ON_THE_NODE.search(crash)):
-        remedy = by_hand(Action.OTHER, "fix this on the node", row.name)
-        remedy = remedy.otherwise("or, " + NEW_ADDRESS) if lacks_address else remedy
-        yield Finding("unit-down", f"its systemd unit is {facts.unit}: {crash}", remedy, row.name)
     elif facts.unit != "active":
-        reason = f": {crash}" if crash else ""
-        finding = row.repairable("unit-down", f"its systemd unit is {facts.unit}{reason}")
-        if line := row.start_command:
-            start = Remedy(
-                "{start} on its node starts it, as does a repair", start=Command(line, row.name)
-            )
-            finding = replace(finding, remedy=finding.remedy.otherwise(start))
-        yield finding
+        yield unit_down(row, facts, has_drift=has_drift)
     elif not facts.runs_the_files:
         yield row.repairable("restart-pending", "etcd runs with other files than those on disk")
     if not facts.is_enabled:

@@ -15,8 +15,11 @@ def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
     missing = needed - sum(map(_is_running, voters))
     silent = [row for row in others if row.facts is None and not _is_running(row)]
     if missing <= 0:
-        check = Manual(Action.OTHER, "check that they reach each other's peer port")
-        return Remedy("enough voters are running; if this lasts, {check}", check=check)
+        return Remedy(
+            "enough voters are running; if this lasts, check that they reach each other's"
+            " peer port",
+            look=own.unknown_cause,
+        )
     if not silent:
         fix = Manual(Action.REFER, "fix the findings of the others")
         return Remedy("it needs {count} voters: {fix}", count=f"{needed} of {len(voters)}", fix=fix)
@@ -30,5 +33,5 @@ def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
 
 def _is_running(row: Row) -> bool:
     if row.facts is None:
-        return not row.observed.error
+        return row.observed.reached or not row.observed.error
     return row.facts.unit == "active" or row.is_waiting

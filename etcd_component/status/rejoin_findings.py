@@ -1,12 +1,23 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
-from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual, Remedy
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.members.version import is_change, without_member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Finding, Row
+
+_RESTORE = Remedy(
+    "restore a snapshot",
+    choose=Manual(
+        Action.DECIDE,
+        "choose what to restore: a member that has its data, or a backup"
+        " (docs/operations/restore.md)",
+    ),
+    restore=Edit("etcd_restore", Change.SET),
+    up=UP,
+)
 
 
 def rejoin_finding(
@@ -29,17 +40,32 @@ def rejoin_finding(
             return Finding(key, problem, first, row.name)
         return row.rejoinable(key, problem, "remove it and let it join again; " + kept)
     if len(voters) == 1:
-        restore = Manual(Action.OTHER, "restore a snapshot")
-        fix = Remedy("no other member has the data: {restore}", restore=restore)
+        fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
     else:
         fix = Remedy(
-            "a rejoin needs {count} voters healthy without it, and has {healthy}: {start}; if they"
-            " are lost, restore a snapshot",
+            "a rejoin needs {count} voters healthy without it, and has {healthy}: {first}",
             count=f"{needed} of {len(voters)}",
             healthy=healthy,
-            start=Manual(Action.START_MACHINE, "restart the others first"),
+            first=_without_quorum([voter for voter in voters if voter is not row], needed),
         )
     return Finding(key, problem, fix, row.name)
+
+
+def _without_quorum(others: list[Row], needed: int) -> Remedy:
+    """A restore is advised only once the nodes show that the others cannot form a quorum."""
+    if sum(not _has_lost_data(voter) for voter in others) < needed:
+        return Remedy("too few have their data, so {restore}", restore=_RESTORE)
+    return Remedy(
+        "{start}; if they are lost, restore a snapshot",
+        start=Manual(Action.REFER, "restart the others first"),
+    )
+
+
+def _has_lost_data(row: Row) -> bool:
+    facts = row.facts
+    if facts is None or facts.missing_mount or facts.has_full_disk or row.observed.healthy:
+        return False
+    return facts.stage == "lost" or facts.data in {"none", "part"} or facts.crash_kind == "data"
 
 
 def _for_version(row: Row, voters: list[Row]) -> Remedy | None:

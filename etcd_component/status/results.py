@@ -66,6 +66,8 @@ class Finding:
     """Of a cause: the members that it ails. Their symptoms get no remedy of their own."""
     trouble: Trouble | None = None
     """Of a cause: what it means for the table, which rules on all other remedies."""
+    is_held_back: bool = False
+    """Whether the table has replaced its remedy by one that clears the way for it."""
 
     @property
     def is_cause(self) -> bool:
@@ -82,6 +84,13 @@ class Finding:
     def steps(self) -> tuple[Step, ...]:
         """What fixes it, in order; empty if that needs a decision, or another finding says it."""
         return self.remedy.definite_steps
+
+    @property
+    def own_steps(self) -> tuple[Step, ...]:
+        """With where to look and what to decide; empty if another finding comes first."""
+        steps = self.remedy.steps
+        refers = any(isinstance(step, Manual) and step.action is Action.REFER for step in steps)
+        return () if refers else steps
 
     @property
     def kind(self) -> RemedyKind:
@@ -136,6 +145,8 @@ class Row:
     """Raft entries behind the leader."""
     is_unlisted: bool
     """Whether the member list was read and lacks it: it was removed, or never joined."""
+    is_ailing: bool = False
+    """Whether the probes show a cause that ails it, such as a cut in the network."""
 
     @property
     def name(self) -> str:
@@ -171,21 +182,41 @@ class Row:
         return Manual(Action.START_MACHINE, f"start the machine of {self.name}", self.name)
 
     @property
-    def start_command(self) -> str:
-        """The command that starts its etcd if that was merely stopped; otherwise empty."""
+    def unit(self) -> str:
+        """The name of its systemd unit, as it is typed."""
+        return Paths(self.name.rpartition("-")[0]).unit.removesuffix(".service")
+
+    @property
+    def unknown_cause(self) -> Remedy:
+        """Where to look if nothing shows why it fails."""
+        words = f"look for the cause in `journalctl -u {self.unit} -n 50` and `etcd-node status`"
+        return Remedy(
+            "the cause is unknown: see `journalctl -u {unit}` on its node",
+            unit=self.unit,
+            look=Manual(Action.LOOK, words + ", as root", self.name),
+        )
+
+    @property
+    def may_start(self) -> bool:
+        """Whether its node has the data of a current member, so that a start does no harm."""
         facts = self.facts
         if facts is None or self.is_unlisted or facts.is_fenced or facts.is_stopped_for_restore:
-            return ""
-        if facts.crash or (facts.unit, facts.stage, facts.data) != ("inactive", "joined", "whole"):
-            return ""
-        unit = Paths(self.name.rpartition("-")[0]).unit.removesuffix(".service")
-        return f"systemctl start {unit}"
+            return False
+        return (facts.stage, facts.data) == ("joined", "whole")
+
+    @property
+    def start_command(self) -> str:
+        """The command that starts its etcd if that was merely stopped; otherwise empty."""
+        is_stopped = self.facts and self.facts.unit == "inactive" and not self.facts.crash
+        return f"systemctl start {self.unit}" if is_stopped and self.may_start else ""
 
     @property
     def is_up(self) -> bool:
         """Whether it is healthy, or is running and only cannot be queried from here."""
         if not self.observed.error:
             return self.observed.healthy
+        if self.is_ailing or self.observed.is_silent:
+            return False
         if self.facts:
             return self.facts.unit == "active"
         if self.observed.was_queried:
@@ -252,6 +283,8 @@ class Report:
     """The alarms that `alarms` describes."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """What is under way, and what ails the cluster."""
+    stack: str = ""
+    """The stack for commands to name; empty if it is the selected one."""
 
     @property
     def quorum(self) -> int:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import Action, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
@@ -18,7 +18,11 @@ from etcd_component.shared.operations.operations import (
 )
 from etcd_component.status.lost_writes import crashed_leaders
 from etcd_component.status.mount_findings import mount_first
-from etcd_component.status.results import Finding, Observation, Row
+from etcd_component.status.results import Finding, Observation, RemedyKind, Row
+from etcd_component.status.symptoms import OUTAGES, SEE_CAUSE
+
+_FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_DISK})
+_REPAIRED_BY_RESTART = frozenset({"restart-pending", "version-running"})
 
 
 def situation_of(
@@ -60,11 +64,20 @@ def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> ta
         return table.decide(situation, asked) if asked else table.Ruling()
     # The update itself brings back the members that it has stopped, and those that wait for others.
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
-    troubles |= _of_quorum(rows, lambda row: row.is_up or row.is_waiting or _is_stopped(row))
+    has_quorum = any(row.observed.healthy for row in rows)
+    troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
     cures = [Operation.RAISE_QUOTA] if any(map(_awaits_higher_quota, rows)) else []
     ruling = table.decide(replace(situation, troubles=troubles), asked, cures)
     # The remedy has to work while they are down.
     return table.decide(situation, asked, cures) if ruling.is_refused else ruling
+
+
+def _comes_back(row: Row, *, has_quorum: bool) -> bool:
+    """A member that was ready and has lost the quorum of the others has a trouble of its own."""
+    is_running = row.facts is not None and row.facts.unit == "active"
+    if row.is_ailing or (is_running and has_quorum and not row.is_changing):
+        return False
+    return row.is_waiting or _is_stopped(row)
 
 
 def _is_stopped(row: Row) -> bool:
@@ -83,9 +96,15 @@ def admitted(
     situation: Situation, rows: tuple[Row, ...], findings: Iterable[Finding]
 ) -> Iterator[Finding]:
     """The findings, with the table's remedy in place of advice that it does not admit now."""
+    findings = list(findings)
+    rulings = [_ruling_for(each, situation, rows, findings) for each in findings]
+    curable = [
+        each
+        for each, ruling in zip(findings, rulings, strict=True)
+        if each.own_steps and not ruling.is_refused
+    ]
     said: set[Remedy] = set()
-    for finding in findings:
-        ruling = ruling_on(finding.remedy, situation, rows)
+    for finding, ruling in zip(findings, rulings, strict=True):
         if not ruling.is_refused:
             yield finding
             continue
@@ -94,8 +113,8 @@ def admitted(
         if is_repeated and finding.key == "not-finished":
             continue  # The finding about the whole update has said it.
         first, *others = ruling.ways
-        if start := _mount_of_missing(first, rows) or _start_of_stopped(first, rows):
-            first, others = start, []
+        if (exact := _by_evidence(first, rows, curable)) is not None:
+            first, others = exact, []
         blocked = Text(
             "by the rule {rule}, that cannot be fixed while {reason}",
             rule=ruling.rule,
@@ -106,23 +125,63 @@ def admitted(
         else:
             remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
             remedy = remedy.otherwise(*("or " + way for way in others))
-        yield replace(finding, remedy=remedy.as_partial())
+        # The way back is an update too, which would meet the same cause.
+        way_back = NO_REMEDY if first is SEE_CAUSE else finding.way_back
+        yield replace(finding, remedy=remedy.as_partial(), way_back=way_back, is_held_back=True)
 
 
-def _mount_of_missing(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
-    """The advice to mount disks, in place of that to start machines or else to restore."""
-    names = [row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up]
+def _ruling_for(
+    finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
+) -> table.Ruling:
+    # A trouble does not hold back its own cure.
+    situation = replace(situation, troubles=situation.troubles - {finding.trouble})
+    match finding.steps:
+        case (Command(line), *_) if line.startswith("etcdctl "):
+            return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.
+        case (Edit(), then, *_) if not (finding.is_cause or table.asked_by(finding.remedy)):
+            # The table has no rule for this edit, but for the update that applies it.
+            return ruling_on(Remedy("", then=then), situation, rows)
+    ruling = ruling_on(finding.remedy, situation, rows)
+    if ruling.is_refused or finding.key not in _REPAIRED_BY_RESTART:
+        return ruling
+    # The same update first brings back the members that it repairs or lets rejoin.
+    back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
+    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
+    troubles |= _of_quorum(rows, lambda row: row.is_up or row.name in back)
+    return table.in_trouble(Operation.RESTART, troubles)
+
+
+def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
+    """What replaces a general way of the table, if the nodes have shown more than it knows."""
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
-    if actions != [Action.START_MACHINE] or not names:
+    if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
+        return SEE_CAUSE
+    if actions != [Action.START_MACHINE]:
         return None
-    return mount_first(names)
+    if names := [
+        row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up
+    ]:
+        return mount_first(names)
+    return _bring_back([row for row in rows if row.observed.is_voter and not row.is_up], curable)
 
 
-def _start_of_stopped(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
-    """The advice to start members, with the command, if all that are down were merely stopped."""
-    down = [row for row in rows if row.observed.is_voter and not (row.is_up or row.is_waiting)]
-    actions = [step.action for step in way.steps if isinstance(step, Manual)]
-    if actions != [Action.START_MACHINE] or not (down and all(row.start_command for row in down)):
+def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
+    """How the voters that are away come back; None if a machine may be off."""
+    down = [row for row in away if row.observed.error and not row.is_waiting] or away
+    if not down or any(row.declared and not (row.facts or row.observed.reached) for row in down):
         return None
-    words = f"run `{down[0].start_command}` on {join_words([row.name for row in down])}"
-    return by_hand(Action.START_MACHINE, words)
+    if all(row.start_command for row in down):
+        starts = {f"on{n}": Command(row.start_command, row.name) for n, row in enumerate(down)}
+        return Remedy(
+            "run {on0} on {names}", names=join_words([row.name for row in down]), **starts
+        )
+    if any(row.name in each.explains for row in down for each in curable if each.is_cause):
+        return SEE_CAUSE
+    advised = {
+        each.member for each in curable if each.key in OUTAGES or each.kind is RemedyKind.REPAIR
+    }
+    if names := [row.name for row in down if row.name in advised]:
+        return by_hand(Action.REFER, f"first follow the advice for {join_words(names)}")
+    return Remedy(
+        "{name} does not serve, and {look}", name=down[0].name, look=down[0].unknown_cause
+    )

@@ -6,13 +6,19 @@ from dataclasses import replace
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.status.results import Finding, Row
 
+OUTAGES = frozenset({
+    *("no-answer", "not-healthy", "unit-down", "unstarted", "not-a-member", "unknown-member"),
+    *("data-lost", "data-broken", "wiped", "reinstalled", "missed-restore", "writes-only-here"),
+    *("ca-expired", "ca-postdated", "certificate-expired", "peer-url", "not-mounted", "disk-full"),
+})  # fmt: skip
+"""The findings that say that a member does not serve, or why."""
 _OF_MEMBER = frozenset({
     *("no-answer", "not-healthy", "lag", "unit-down"),
     *("unstarted", "is-learner", "not-joined", "defrag-failed"),
 })  # fmt: skip
 """What a member shows if its machine or its network ails it."""
 _OF_CLUSTER = frozenset({"no-list"})
-_SEE_CAUSE = by_hand(Action.REFER, "see the cause above")
+SEE_CAUSE = by_hand(Action.REFER, "see the cause above")
 
 
 def causes_first(rows: tuple[Row, ...], findings: Iterable[Finding]) -> Iterator[Finding]:
@@ -28,4 +34,4 @@ def causes_first(rows: tuple[Row, ...], findings: Iterable[Finding]) -> Iterator
             continue
         is_of_member = finding.key in _OF_MEMBER and finding.member in ailing
         is_symptom = is_of_member or (causes and finding.key in _OF_CLUSTER)
-        yield replace(finding, remedy=_SEE_CAUSE) if is_symptom else finding
+        yield replace(finding, remedy=SEE_CAUSE) if is_symptom else finding

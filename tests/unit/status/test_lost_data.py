@@ -104,10 +104,11 @@ def test_a_restore_is_proposed_for_a_single_member_with_corrupt_data() -> None:
     ("message", "proposed"),
     [
         ("listen tcp 10.10.10.11:2380: bind: address already in use", []),
-        ("open /data/etcd/member/snap/db: permission denied", REPAIR),
+        ("open /data/etcd/member/snap/db: permission denied", []),
+        ("open /etc/etcd/etcd/server.key: permission denied", REPAIR),
         ("open /data/etcd/member/snap/db: read-only file system", []),
-        ("failed to verify flags", REPAIR),
-        ("an unknown message", REPAIR),
+        ("failed to verify flags", []),
+        ("an unknown message", []),
     ],
 )
 def test_no_rejoin_is_proposed_if_etcd_crashes_for_another_reason(

@@ -280,6 +280,8 @@ def test_a_cluster_that_was_not_created_completely_is_reported(
             else inspect_cluster(desired_cluster, directory, over_ssh=over_ssh)
         ),
     )
+    monkeypatch.setenv("PULUMI_STACK", "test")
+    monkeypatch.setattr(survey, "_login_failure", lambda _: "")
     monkeypatch.setattr(sys, "argv", ["etcd_component", "status", "test"])
     assert command_line.main() == ExitStatus.NO_QUORUM
     text = capsys.readouterr().out
@@ -599,7 +601,7 @@ def test_running_members_that_are_unreachable_from_here_keep_the_quorum(
     assert "as seen from here" in formats.verdict(report)
     (first, _) = report.findings
     assert first.message.startswith(
-        "etcd is running, but unreachable from here at 10.10.10.11:2379: no answer; if its machine"
+        "etcd is running, but unreachable from here at 10.10.10.11:2379: no answer; the cause is"
     )
 
 

@@ -50,7 +50,7 @@ def test_a_command_names_the_node_on_which_it_runs(well) -> None:
 
 
 def test_a_machine_that_does_not_answer_is_to_be_started(well) -> None:
-    away = with_status(well, 3, error="no answer")
+    away = with_status(well, 3, error="no answer", reached=False)
     away = dataclasses.replace(away, facts={**away.facts, "etcd-3": "timed out"})
     (step,) = steps(away)["no-answer"]
     assert (step["kind"], step["action"], step["instance"]) == ("manual", "start-machine", "etcd-3")

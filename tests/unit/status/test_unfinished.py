@@ -97,10 +97,11 @@ def test_a_member_without_data_gets_a_cure_that_works_in_half_an_upgrade(well, f
     assert (report.findings[0].steps, lost.steps[0]) == ((), edit)
 
 
-def test_no_update_is_advised_for_an_only_member_without_data():
+def test_only_a_restore_is_advised_for_an_only_member_without_data():
     seen = during(healthy_cluster(1), Operation.REPAIR, 1)
     seen = with_facts(silent(seen, 1), 1, stage="none", data="none", unit="inactive")
-    assert not any(UP in finding.steps for finding in analyze(seen).findings)
+    (steps,) = (finding.steps for finding in analyze(seen).findings if finding.steps)
+    assert steps[0].parameter == "etcd_restore"
 
 
 def test_no_repair_is_advised_for_lost_data_while_the_others_have_no_quorum(well):
