@@ -15,6 +15,7 @@ from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.disk_findings import with_disks
+from etcd_component.status.future_backups import future_findings
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.mount_findings import with_mounts
@@ -40,7 +41,7 @@ def analyze(observation: Observation) -> Report:
     leaders = [row.name for row in rows if row.observed.is_leader]
     versions = [row.observed.cluster_version for row in rows if row.observed.cluster_version]
     names = {row.observed.listed.id: row.name for row in rows if row.observed.listed}
-    backups = newest_backups(observation.facts.values())
+    backups = newest_backups(observation.facts.values(), observation.time)
     serving = next((row.name for row in voters if row.observed.healthy), "")
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
@@ -51,6 +52,7 @@ def analyze(observation: Observation) -> Report:
         ),
         unrecorded_findings(observation, rows),
         backup_findings(backups, observation.time, cluster.name, serving),
+        future_findings(observation.inspected, observation.time, cluster.name, serving),
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),
     )

@@ -12,9 +12,7 @@ from etcd_component.status.results import Finding
 _LOOK = by_hand(Action.LOOK, "see `etcd-node backups` on a node")
 
 
-def newest_backups(
-    nodes: Iterable[Facts | str], now: float = float("inf")
-) -> tuple[BackupFacts, ...]:
+def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFacts, ...]:
     """For each target, sorted by name, the newest that any node knows."""
     by_target: dict[str, list[BackupFacts]] = {}
     for facts in nodes:

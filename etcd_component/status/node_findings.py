@@ -145,6 +145,9 @@ def _file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"
         yield Finding("revocation-pending", message, RUN_UPDATE, row.name)
+    if facts.has_unreadable_backup_settings:
+        message = "the settings of its backups cannot be read, so it takes none"
+        yield row.repairable("backup-settings", message)
     if outdated := ", ".join(facts.outdated_pigsty_paths):
         message = f"Pigsty's files differ from the member's own: {outdated}"
         yield row.repairable("pigsty-paths", message)

@@ -21,7 +21,10 @@ def test_the_newest_backup_of_all_nodes_counts() -> None:
     old = dataclasses.replace(FRESH, taken=NOW - DAY, verified=NOW - HOUR, error="refused")
     other = dataclasses.replace(FRESH, target="nas")
     merged = dataclasses.replace(FRESH, verified=NOW - HOUR, error="refused")
-    assert newest_backups([node(old, other), "no answer", node(FRESH), node()]) == (other, merged)
+    assert newest_backups([node(old, other), "no answer", node(FRESH), node()], NOW) == (
+        other,
+        merged,
+    )
 
 
 @pytest.mark.parametrize(
@@ -46,7 +49,7 @@ def test_an_old_backup_is_a_finding(changes: dict[str, int | str], keys: Sequenc
 
 def test_failed_backups_are_a_problem_until_any_node_succeeds():
     def found(*backups):
-        merged = newest_backups(map(node, backups))
+        merged = newest_backups(map(node, backups), NOW)
         return [(finding.key, finding.note) for finding in backup_findings(merged, NOW, "etcd")]
 
     once = dataclasses.replace(FRESH, error="refused", failed=NOW - 60, failures=1)
