@@ -14,7 +14,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.observe import occupants, refused_updates
+from etcd_component.observe import occupants, refused_updates, uploads
 from etcd_component.observe.adoption import inspected
 from etcd_component.plan import adoption, adoption_refusals, refused_edits, restore
 from etcd_component.plan.refusals import expected_problems, refusals
@@ -44,7 +44,7 @@ def run(stack: str, **flags: Any) -> int:
     declared = configuration.clusters if configuration else source.recorded_clusters(advice)
     clusters = [_adoptable(source.previous, each) for each in declared]
     checks = [(cluster, instance) for cluster in clusters for instance in cluster.present]
-    results = for_each(lambda check: _check(source, *check), checks)
+    results = for_each(lambda check: _check_with_uploads(source, *check), checks)
     for (_, instance), (_, message) in zip(checks, results, strict=True):
         terminal.show(f"{instance.name} ({instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
@@ -80,8 +80,17 @@ def _adoptable(previous: StackRecord, cluster: Cluster) -> Cluster:
     return replace(cluster, settings=replace(cluster.settings, adopt=None))
 
 
-def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
+def _check_with_uploads(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
     """Whether the node has passed, and one or several lines about it."""
+    upload = uploads.planned(stack.previous.cluster(cluster.name), cluster, instance)
+    faults = [f"{render(fault, cluster.terms)}." for fault in uploads.faults(upload)]
+    if faults and upload.size:
+        return False, "\n  - ".join(["preflight failed:", *faults])
+    has_passed, message = _check(stack, cluster, instance)
+    return has_passed, "\n  warning: ".join([message, *faults])
+
+
+def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
     login, previous = instance.node.login, stack.previous.cluster(cluster.name)
     arguments = ["preflight", *_options(cluster, instance, stack.owner(cluster.name) or _NO_OWNER)]
     if restore.needs_age(previous, cluster, instance.name):

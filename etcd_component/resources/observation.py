@@ -8,7 +8,7 @@ import pulumi
 from etcd_component.advice.text import Text
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, releases
-from etcd_component.observe import outdated_logins, running_etcd
+from etcd_component.observe import outdated_logins, running_etcd, uploads
 from etcd_component.observe.absent import with_absent_marked, with_kept_preferences
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
@@ -57,9 +57,12 @@ def observe(
                 raise display.run_error(words(refusal))
     # The provider would wait for ever at a port that accepts connections without answering.
     hanging = silent_ports(configuration) if have_booted else []
-    if hanging and not is_preview:
-        raise display.run_error("\n".join([*map(words, hanging), "No changes were made"]))
-    for complaint in hanging:
+    obstacles = hanging
+    if may_connect and not hanging:
+        obstacles = uploads.obstacles(configuration, run.previous, is_preview=is_preview)
+    if obstacles and not is_preview:
+        raise display.run_error("\n".join([*map(words, obstacles), "No changes were made"]))
+    for complaint in obstacles:
         warn(complaint + ". An update is refused until then")
 
     # Also without `drift`: the resources of an adoption depend on what runs.

@@ -28,6 +28,14 @@ _DIAL_SECONDS = 4
 _NODE, _BASTION = "node", "bastion"
 _Stream = BinaryIO | socket.socket | int
 
+_STARTED = "etcd-command-begins"
+"""Printed before each command. It ends the output of start files, and proves the login."""
+_WENT_AWAY = (
+    "the machine went away during the command: it lost power, was restarted, or was cut off; bring"
+    " it back and repeat the command"
+)
+_STALLED = "; the login worked, so the machine is too slow, or went away during the command"
+
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
 """What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
 
@@ -201,25 +209,74 @@ def run_command(
     *,
     verbose: bool = False,
 ) -> tuple[int, str, str]:
-    """Run a command on a node; returns exit status, stdout and stderr.
+    """As `session`; returns exit status, stdout and stderr."""
+    done = session(client, command, stdin, seconds, verbose=verbose)
+    return done.status, done.stdout, done.stderr
+
+
+@dataclass(frozen=True, slots=True)
+class Session:
+    """How a command on a node has ended."""
+
+    status: int
+    stdout: str
+    stderr: str
+    greeting: str = ""
+    """What the start files of the login have printed before `stdout`."""
+
+
+def session(
+    client: SshClient,
+    command: str,
+    stdin: bytes | BinaryIO,
+    seconds: float,
+    *,
+    verbose: bool = False,
+) -> Session:
+    """Run a command on a node.
 
     `stdin` is its input, or a file that has it. Raises InspectionError if it takes longer than
     `seconds`. A machine that asks for another user has refused the login; see `other_user`.
     """
     data = stdin if isinstance(stdin, bytes) else None
     source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
-    process = start_command(client, command, source, verbose=verbose)
+    process = start_command(client, f"echo {_STARTED}; {command}", source, verbose=verbose)
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
     except subprocess.TimeoutExpired as expired:
         end(process)
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
-            raise InspectionError(f"ssh timed out after {seconds:g} s") from None
+            cause = _STALLED if _STARTED.encode() in stdout else ""
+            raise InspectionError(f"ssh timed out after {seconds:g} s{cause}") from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
     if refusal := _OTHER_USER.search(output):
-        return UNREACHABLE, "", f"{log}{refusal[0]}\n"
-    return process.returncode, output, log
+        return Session(UNREACHABLE, "", f"{log}{refusal[0]}\n")
+    greeting, has_started, own = output.partition(f"{_STARTED}\n")
+    if not has_started:
+        return Session(process.returncode, output, log)
+    if process.returncode == UNREACHABLE:
+        log += f"\n{_WENT_AWAY}\n"
+    return Session(process.returncode, own, log, greeting)
+
+
+def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
+    """Whether the node has an SFTP server, and the text that the login prints before it starts.
+
+    Without input, a server sends nothing and ends. Raises InspectionError after `seconds`.
+    """
+    process = client.start(
+        *("-Ts", _NODE, "sftp"),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+    )
+    try:
+        printed, _ = process.communicate(timeout=seconds)
+    except subprocess.TimeoutExpired:
+        end(process)
+        raise InspectionError(f"SFTP timed out after {seconds:g} s") from None
+    return process.returncode == 0, printed.decode(errors="replace")
 
 
 def other_user(log: str) -> str:

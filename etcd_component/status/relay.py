@@ -14,7 +14,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
 
 _LOGIN_SECONDS: Final = 7
-_MARK: Final = "[etcd-node relay]"
+_MARK: Final = "etcd-relay:"
 _MAX_LINES, _MAX_LINE = 1000, 4096
 """Limits of what the login's start files may print before the script runs."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import re
 
 import pytest
@@ -145,6 +146,11 @@ def test_missing_or_old_python_is_reported_with_the_package_to_install(
     assert single.shell(1, f"ls -d {HOME}/{command_line.DIRECTORY}", check=False) == ""
 
 
+def sftp_fault(members):
+    line, script = command_line.script("uploads", ["1", "0"], sudo=True)
+    return json.loads(as_admin(members, line, script.decode() + json.dumps("")).stdout)["sftp"]
+
+
 GONE = "echo 'Subsystem sftp /nowhere/sftp-server' >>"
 SFTP = {
     "the server is gone": f"{GONE}sshd_config",
@@ -158,15 +164,15 @@ def test_the_advice_for_missing_sftp_leaves_an_sshd_that_starts(single, fault):
     single.shell(1, "cp /etc/ssh/sshd_config /root")
     try:
         single.shell(1, f"cd /etc/ssh; sed -i /^Subsystem/d sshd_config; {SFTP[fault]}")
-        advice = log_in(single).stderr
+        advice = sftp_fault(single)
         assert single.shell(1, f"ls -d {HOME}/{command_line.DIRECTORY}", check=False) == ""
         if found := re.search(r"replace the line that names it in (\S+) with `(.*?)`", advice):
             single.shell(1, f"sed -i '/nowhere/c {found[2]}' {found[1]}")
         else:
-            found = re.search(r"add `(.*?)` as the first line of (\S+)\. ", advice)
+            found = re.search(r"add `(.*?)` as the first line of (\S+)", advice)
             single.shell(1, f"sed -i '1i {found[1]}' {found[2]}")
         assert "sftp internal-sftp" in single.shell(1, "sshd -t && sshd -T")
-        assert log_in(single).returncode == 0
+        assert sftp_fault(single) == ""
     finally:
         single.shell(1, "mv /root/sshd_config /etc/ssh; rm -f /etc/ssh/sshd_config.d/gone.conf")
 

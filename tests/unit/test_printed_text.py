@@ -159,6 +159,7 @@ def test_nothing_prints_past_the_filter(having):
         # These write for a program.
         "agent/report/metrics.py",
         "agent/first_contact/relay.py",
+        "agent/first_contact/uploads.py",
         "resources/provider.py",
         "ssh/host_keys.py",
     }

@@ -24,6 +24,8 @@ def _claim(program: str, path: str, sha256: str, *options: str) -> None:
     try:
         with os.fdopen(os.open(whole, os.O_RDONLY | os.O_NOFOLLOW), "rb") as sent:
             is_sent = hashlib.sha256(sent.read()).hexdigest() == sha256
+    except PermissionError:
+        sys.exit(f"{program}: {whole} is closed to root, as on NFS: use a login with a local home")
     except OSError as error:
         sys.exit(
             f"{program}: {whole} cannot be read ({error.strerror}). If it was deleted, or lost in"
@@ -51,7 +53,7 @@ def _repair(has_arguments: bool) -> str:
 def _uninstall(program: str, path: str, claim: str, *options: str) -> None:
     """Uninstall with the installed agent, or with the uploaded one if there is none."""
     sent = Path.cwd() / path
-    programs = [path for path in (_INSTALLED / program, sent) if path.is_file()]
+    programs = [path for path in (_INSTALLED / program, sent) if os.access(path, os.R_OK)]
     if programs:
         argv = [sys.executable, "-ISXutf8", str(programs[0]), "uninstall", *options]
         done = subprocess.run(argv, check=False)

@@ -233,7 +233,9 @@ def _forget_upload(options: BinaryOptions) -> None:
     Pulumi uploads to a name without a directory; any other file belongs to the user and is kept.
     """
     if options.method == "upload" and options.archive and "/" not in options.archive:
-        files.remove(Path.cwd() / options.archive)
+        # The home may have become read-only, or closed to root, since the upload.
+        with contextlib.suppress(OSError):
+            files.remove(Path.cwd() / options.archive)
 
 
 def unpack(archive: Path, release: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import stat
 import time
 from pathlib import Path
@@ -85,7 +86,9 @@ def age(subject: Subject) -> Iterator[Finding | Remark]:
 def upload(subject: Subject) -> Iterator[Finding]:
     """The upload directory, which is the login's home, is not writable for all users."""
     here = Path.cwd()
-    if subject.options.method == "upload" and here.stat().st_mode & stat.S_IWOTH:
+    # A home that is closed to root is reported before an upload.
+    is_used = subject.options.method == "upload" and os.access(here, os.X_OK)
+    if is_used and here.stat().st_mode & stat.S_IWOTH:
         # Other programs need a directory such as /tmp as it is.
         is_shared = here.stat().st_mode & stat.S_ISVTX
         fix = "give the login its own home" if is_shared else f"run `chmod o-w {here}`"

@@ -97,7 +97,7 @@ class Stack:
             (self.directory / f"{host}.{name}").write_text(text)
 
     def command(self, host: str) -> list[str]:
-        return shlex.split((self.directory / f"{host}.command").read_text())
+        return shlex.split((self.directory / f"{host}.command").read_text().partition("; ")[2])
 
 
 @pytest.fixture
@@ -263,3 +263,9 @@ def test_a_cloud_image_names_the_user_to_log_in_with(stack, monkeypatch, capsys)
     status, printed = run(monkeypatch, capsys)
     assert status == 1
     assert "set etcd:sshUser to rocky" in printed
+
+
+def test_a_node_that_takes_no_upload_has_not_passed(stack, capsys):
+    stack.answer("10.0.0.1", json.dumps({"home": "it is full", "cure": "free space", "sftp": ""}))
+    assert preflight.run("prod") == 1
+    assert "because it is full. Fix: free space; or log in as" in capsys.readouterr().out

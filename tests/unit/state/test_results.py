@@ -129,3 +129,9 @@ def test_a_state_may_mix_results_with_steps_of_release_0_2():
     assert (len(claim.agent), claim.data) == (64, "/data/etcd")
     assert "data" in claim.uninstall_removes
     assert previous.result("etcd-9", "node") == Result()
+
+
+def test_a_result_is_read_after_a_greeting_without_a_newline(capsys, monkeypatch):
+    monkeypatch.setattr(output._State, "last", "")
+    output.prove("etcd-node", "binary", Result(version="3.6.16").encode())
+    assert results.decode("Ahoy" + capsys.readouterr().out).version == "3.6.16"

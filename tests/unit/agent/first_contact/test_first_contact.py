@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.first_contact import login, program
+from etcd_component.agent.first_contact import login, program, uploads
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -68,10 +68,11 @@ def test_missing_sftp_is_reported(
 ) -> None:
     set_sshd_settings(monkeypatch, settings, status)
     if missing:
-        assert ("replace the line" if "/nowhere" in settings else "first line") in refused("login")
-        assert not (home / ".etcd-node").exists()
+        assert (
+            "replace the line" if "/nowhere" in settings else "first line"
+        ) in uploads._sftp_fault()
     else:
-        login.main(PROGRAM)
+        assert not uploads._sftp_fault()
 
 
 def test_unknown_sftp_settings_are_accepted(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -79,7 +80,7 @@ def test_unknown_sftp_settings_are_accepted(home: Path, monkeypatch: pytest.Monk
         raise FileNotFoundError
 
     monkeypatch.setattr(subprocess, "run", run)
-    login.main(PROGRAM)
+    assert not uploads._sftp_fault()
 
 
 def test_upload_directory_is_private_to_the_login(
@@ -185,3 +186,16 @@ def test_upload_directory_of_another_user_is_not_taken(home, monkeypatch):
     monkeypatch.setenv("SUDO_UID", str(owner + 1))
     assert "belongs neither to root nor to the login" in refused("login")
     assert directory.stat().st_uid == owner
+
+
+def test_a_home_that_is_closed_to_root_is_named_and_lets_an_uninstall_pass(home, monkeypatch):
+    def closed(*_, **__):
+        raise PermissionError(13, "Permission denied")
+
+    with monkeypatch.context() as patch:
+        for name in ("open", "mkdir", "listdir"):
+            patch.setattr(os, name, closed)
+        patch.setattr(type(home), "is_file", closed)
+        assert "is closed to root" in refused("login")
+        assert "is closed to root" in refused("claim", FILE, "0" * 64)
+        program.main(PROGRAM, "uninstall", FILE, "/nowhere")

@@ -48,7 +48,7 @@ def start(events, monkeypatch, capsys):
 def test_step_runs_under_the_lock_of_its_cluster_and_prints_a_result(start, events):
     status, output = start(ROLLOUT)
     assert (status, events) == (0, ["lock etcd", "rollout"])
-    assert output.startswith("result v")
+    assert output.lstrip().startswith("result v")
 
 
 def test_command_for_people_prints_no_result(start):

@@ -1,0 +1,44 @@
+"""Faults of the SSH login on a node, each for the length of a `with` block."""
+
+import contextlib
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+
+from dev.lab import Lab
+from dev.nodes import network_faults
+from dev.nodes.inspection import shell
+
+_DROP_IN = "/etc/ssh/sshd_config.d/00-no-forwarding.conf"
+_RELOAD = "systemctl try-restart ssh"
+
+
+@contextlib.contextmanager
+def changed(lab: Lab, number: int, change: str, cure: str) -> Iterator[None]:
+    """Run one script as root before the block, and the other after it."""
+    shell(lab, number, f"set -e; {change}")
+    try:
+        yield
+    finally:
+        shell(lab, number, cure)
+
+
+@contextlib.contextmanager
+def no_forwarding(lab: Lab, number: int, how: str = network_faults.PROHIBIT) -> Iterator[None]:
+    """The client port is closed to this machine, and sshd forwards no ports."""
+    rule = f"INPUT -s {lab.naming.gateway} -p tcp --dport 2379 -j {how}"
+    forbid = f"echo AllowTcpForwarding no >{_DROP_IN}; {_RELOAD}"
+    with (
+        changed(lab, number, forbid, f"rm -f {_DROP_IN}; {_RELOAD}"),
+        network_faults.rules(lab, number, rule),
+    ):
+        yield
+
+
+def printing_start_file(
+    lab: Lab, number: int, file: str = "/root/.bashrc", command: str = "echo Welcome aboard"
+) -> AbstractContextManager[None]:
+    """A start file of the login begins with a command that prints."""
+    insert = (
+        f"if [ -s {file} ]; then sed -i '1i {command}' {file}; else echo '{command}' >{file}; fi"
+    )
+    return changed(lab, number, insert, f"sed -i 1d {file}; [ -s {file} ] || rm {file}")

@@ -1,0 +1,52 @@
+"""The check of uploads before an update."""
+
+import json
+from dataclasses import replace
+
+import pulumi
+import pytest
+
+from etcd_component.inventory import Configuration
+from etcd_component.observe import uploads
+from etcd_component.resources import observation
+from etcd_component.resources.run import Run
+from etcd_component.ssh import Login, client
+from tests.unit.exported import record_of, state_after
+from tests.unit.recording import cluster, recorded
+
+
+@pytest.mark.parametrize(
+    ("greeting", "sftp", "trial", "fault"),
+    [
+        ("", "", None, ""),
+        ("Ahoy", "", (True, "Ahoy"), "prints 'Ahoy' before SFTP starts"),
+        ("\n", "", (True, "\n"), "comes from ~/.bashrc"),
+        ("from ~/.ssh/rc", "", (True, ""), ""),
+        ("", "sshd has no SFTP subsystem", (False, ""), "sshd has no SFTP subsystem"),
+        ("", "of another sshd", (True, ""), ""),
+    ],
+)
+def test_only_a_failed_trial_of_sftp_counts(monkeypatch, greeting, sftp, trial, fault):
+    seen = json.dumps({"home": "", "sftp": sftp, "source": "~/.bashrc"})
+    monkeypatch.setattr(client, "session", lambda *_: client.Session(0, seen, "", greeting))
+    monkeypatch.setattr(client, "try_sftp", lambda *_: trial)
+    found = uploads.faults(uploads.Upload(Login("node", 22, "root"), 1))
+    assert [fault in each for each in found] == [True] * bool(fault)
+
+
+def test_a_running_member_is_checked_only_before_an_upload(monkeypatch):
+    model = cluster(3)
+    previous, member = record_of(state_after(recorded(model))), model.instances[0]
+    assert not uploads.planned(previous, model, member).size
+    for edit in {"repair": 1}, {"rejoin": 1}:
+        assert uploads.planned(previous, model, replace(member, **edit)).size
+    monkeypatch.setattr(uploads.agent_file, "sha256", lambda: "of the next release")
+    assert uploads.planned(previous, model, member).size
+
+
+def test_the_update_is_refused_before_any_step(monkeypatch):
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    monkeypatch.setattr(observation, "silent_ports", lambda _: [])
+    monkeypatch.setattr(uploads, "faults", lambda _: ["it is full"])
+    with pytest.raises(pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): it is full\nNo changes"):
+        observation.observe(Configuration((cluster(1),), ()), Run(), print, str)
