@@ -5,6 +5,7 @@ connection, so those of unreachable machines lose it in the state, and get it ba
 """
 
 import sys
+import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
@@ -98,13 +99,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         terminal.say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
-    # A node that keeps its guard refuses the uninstall, so both are skipped.
-    editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in failed])
-    try:
-        status = pulumi("destroy", stack, **flags)
-    finally:
-        if failed:
-            editing.skip_uninstalls(stack, ())
+    status = _destroy(stack, uninstalls, failed, flags)
     if status == 0 and failed:
         terminal.say(
             "", "Everything else was destroyed. When these machines are back, run there as root:"
@@ -116,6 +111,37 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
         terminal.say(*lines)
     return status
+
+
+def _destroy(
+    stack: str, uninstalls: Sequence[Uninstall], skipped: Collection[str], flags: Mapping[str, bool]
+) -> int:
+    # A node that keeps its guard refuses the uninstall, so both are skipped.
+    editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
+    began = time.monotonic()
+    try:
+        status = pulumi("destroy", stack, **flags)
+    finally:
+        if skipped:
+            editing.skip_uninstalls(stack, ())
+    if status:
+        tried = [each for each in uninstalls if each.owner not in skipped]
+        _say_what_went_away(stack, tried, began)
+    return status
+
+
+def _say_what_went_away(stack: str, uninstalls: Sequence[Uninstall], since: float) -> None:
+    """A destroy runs no program, which would explain the plugin's error."""
+    machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
+    gone = for_each(lambda login: logins.went_away(login, since), machines.values())
+    for login, is_gone in zip(machines.values(), gone, strict=True):
+        if is_gone:
+            terminal.say(
+                f"The machine {login.host} went away during the destroy: it lost power, was"
+                " restarted, or was cut off. Fix: bring it back and run"
+                f" `etcd-cluster destroy {stack}` again. If it is gone for good, add"
+                " --skip-unreachable."
+            )
 
 
 def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:

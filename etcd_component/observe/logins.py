@@ -3,6 +3,8 @@
 Pulumi runs a deletion with the login in the state, and a program cannot give it another.
 """
 
+import re
+import time
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from subprocess import TimeoutExpired
@@ -14,6 +16,8 @@ from etcd_component.status import nodes
 
 SECONDS = 9
 """Limit of one attempt."""
+_TICKS: Final = 100
+"""Per second, in the files of /proc."""
 _DENIED: Final = "Permission denied"
 """OpenSSH's words when a server accepts none of the keys."""
 
@@ -28,6 +32,18 @@ def problem(login: Login) -> str:
         # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
         return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
     return nodes.failure_reason(status, complaint) if status == client.UNREACHABLE else ""
+
+
+def went_away(login: Login, since: float) -> bool:
+    """Whether a machine that answered at `since`, a monotonic time, is silent or has booted."""
+    try:
+        status, output, log = client.run_once(login, "cat /proc/uptime /proc/1/stat", b"", SECONDS)
+    except InspectionError as error:
+        return isinstance(error.__context__, TimeoutExpired)
+    # A container has the uptime of its host. With `hidepid`, its init process is not shown.
+    if times := re.match(r"(\d+\.\d+) .*\n(?:.*\) (?:\S+ ){19}(\d+))?", output):
+        return float(times[1]) - int(times[2] or 0) / _TICKS < time.monotonic() - since
+    return status == client.UNREACHABLE and _DENIED not in log
 
 
 def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> list[Login]:

@@ -180,6 +180,14 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
     assert f"warning: etcd-1, etcd-2, other-1: {patroni()}" in said[0]
 
 
+def test_a_failed_destroy_names_the_machine_that_went_away(state, capsys, monkeypatch):
+    monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 1)
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    monkeypatch.setattr(logins, "went_away", lambda login, _: login.host.endswith(".11"))
+    assert run("destroy", "prod", "--yes", "--all", state=state)[0] == 1
+    assert re.findall(r"(\S+) went away", capsys.readouterr().err) == ["10.10.10.11"]
+
+
 def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
     monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 0)
     monkeypatch.setattr(logins, "problem", lambda login: "")
