@@ -13,6 +13,7 @@ from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
+from etcd_component.shared.diagnosis import way_back
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving
 from etcd_component.shared.members import version as decide
@@ -169,7 +170,11 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
         alarms = ()
     blocked: dict[str, list[str]] = {}
     for row in gated:
-        verdict = gate.refusal(_view(row, rows, alarms, step.quota))
+        view = _view(row, rows, alarms, step.quota)
+        verdict = gate.refusal(view)
+        if not verdict and (reason := _no_way_back(row, report, view)):
+            yield reason
+            return
         if isinstance(verdict, gate.LacksSpace):
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
@@ -177,6 +182,16 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for reason, names in blocked.items():
         yield f"{reason}, so {join_words(names)} would not restart"
+
+
+def _no_way_back(row: Row, report: Report, view: gate.View) -> str:
+    """Why the member could not connect to the other voters again; empty if it could."""
+    voters = {each.name for each in view.members if each.is_voter}
+    # A link to a member that the update has yet to start or to move shows nothing.
+    serving = voters & {each.name for each in report.rows if not each.observed.error}
+    links = row.facts.readings.network.links if row.facts else ()
+    found = [each for each in links if each.is_peer_port and each.name in serving]
+    return way_back.objection(row.name, found, len(voters), is_cure=view.raises_quota)
 
 
 def _is_stopped(row: Row) -> bool:

@@ -16,6 +16,7 @@ from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.disk_findings import with_disks
 from etcd_component.status.future_backups import future_findings
+from etcd_component.status.links import unreliable_voters
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.mount_findings import with_mounts
@@ -83,6 +84,7 @@ def analyze(observation: Observation) -> Report:
         backups,
         observation.status.alarms,
         situation,
+        unreliable_voters(rows),
     )
 
 

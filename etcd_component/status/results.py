@@ -283,6 +283,8 @@ class Report:
     """The alarms that `alarms` describes."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """What is under way, and what ails the cluster."""
+    unreliable: frozenset[str] = frozenset()
+    """Healthy voters that depend on established connections, because new ones fail."""
     stack: str = ""
     """The stack for commands to name; empty if it is the selected one."""
 
@@ -294,7 +296,8 @@ class Report:
     @property
     def fault_tolerance(self) -> int:
         """How many more voters may fail before writes stop."""
-        return max(self.healthy_voters - self.quorum, 0) if self.has_quorum else 0
+        reliable = self.healthy_voters - len(self.unreliable)
+        return max(reliable - self.quorum, 0) if self.has_quorum else 0
 
     @property
     def exit(self) -> ExitStatus:

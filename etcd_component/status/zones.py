@@ -24,12 +24,13 @@ def health(report: Report) -> list[ZoneHealth]:
     zones = report.cluster.zones
     voters = [row.name for row in report.rows if row.observed.is_voter]
     healthy = [row.name for row in report.rows if row.observed.is_voter and row.observed.healthy]
+    reliable = [name for name in healthy if name not in report.unreliable]
     return [
         ZoneHealth(
             zone,
             len(zones.within(zone, voters)),
             len(zones.within(zone, healthy)),
-            len(zones.outside(zone, healthy)) >= report.quorum,
+            len(zones.outside(zone, reliable)) >= report.quorum,
         )
         for zone in zones.names(voters)
     ]

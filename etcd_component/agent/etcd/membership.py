@@ -16,6 +16,7 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
     may_pass,
 )
+from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io.output import being_done, doing, refuse, refusing, say
 from etcd_component.shared.members import moving
 
@@ -107,15 +108,18 @@ def refuse_without_absent(session: Session, instance: Instance, error: ApiError)
         if member.is_voter and session.client.probe(member.peer_url).kind != FORMED
     ]
     if absent:
-        refuse(
+        raise Symptom(
             Text(
                 "{name}: etcd rejects membership changes: {error}. These voters do not answer:"
-                " {absent}. Start them, or declare them lost with {etcd_lost}, and run `pulumi up`"
-                " again. No changes were made",
+                " {absent}",
                 name=instance.name,
                 error=error,
                 absent=", ".join(absent),
-            )
+            ),
+            Text(
+                "Start them, or declare them lost with {etcd_lost}, and run `pulumi up` again. No"
+                " changes were made"
+            ),
         )
 
 

@@ -19,7 +19,8 @@ from etcd_component.agent.member import attempt, data_owner
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.io.output import refuse
+from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
@@ -75,7 +76,8 @@ def _decide(
     while True:
         decision = joining.decide(seen)
         if isinstance(decision, Refuse):
-            refuse(decision.reason)
+            lacks_peers = seen.reports and seen.reports.unreachable
+            raise Symptom(decision.reason) if lacks_peers else Refusal(decision.reason)
         if decision is Step.WAIT:
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)

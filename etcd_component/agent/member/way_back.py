@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.probes import network
-from etcd_component.shared.diagnosis.cause import before_symptom
-from etcd_component.shared.diagnosis.way_back import obstacles
+from etcd_component.shared.diagnosis.way_back import objection
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.peer import Peer
 
@@ -15,7 +14,6 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
-    from etcd_component.shared.diagnosis.cause import Cause
 
 
 def require(
@@ -26,9 +24,9 @@ def require(
     # The agent follows the restart at the member's own peer port.
     peers.append(Peer(instance.name, instance.peer_url))
 
-    def look() -> list[Cause]:
+    def look() -> str:
         found = network.links_to(instance.paths, peers)
-        return obstacles(instance.name, found, voters, is_cure=is_cure)
+        return objection(instance.name, found, voters, is_cure=is_cure)
 
-    if look() and (causes := look()):
-        refuse(before_symptom(causes, f"{instance.name} is not restarted"))
+    if look() and (reason := look()):
+        refuse(reason)

@@ -93,7 +93,9 @@ def unreachable(name: str, faults: Sequence[Fault]) -> Cause:
 
 def only_established(name: str, faults: Sequence[Fault]) -> Cause:
     """The same, if only etcd's connection shows that. It outlives a machine by some seconds."""
-    return replace(unreachable(name, faults), is_one_sided=True)
+    cause = unreachable(name, faults)
+    remedy = cause.remedy + ", unless a machine has gone down in the last seconds"
+    return replace(cause, remedy=remedy, is_one_sided=True)
 
 
 def _restore(name: str, faults: Sequence[Fault]) -> str:

@@ -6,16 +6,18 @@ from typing import TYPE_CHECKING
 
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.diagnosis import links, network
+from etcd_component.shared.diagnosis.cause import before_symptom
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.shared.diagnosis.cause import Cause
     from etcd_component.shared.diagnosis.links import Link
 
 
-def obstacles(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -> list[Cause]:
-    """Why the member must not restart, from its links to the peer ports of healthy voters.
+def objection(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -> str:
+    """Why the member must not restart, by its links to healthy voters' peer ports; or empty.
 
     A cure needs only a quorum of the `voters`. So does a refused connection, because a voter
     announces a new peer port before it listens there. TLS does not count: a restart may be what
@@ -27,5 +29,9 @@ def obstacles(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -
     if len(reached) < quorum(voters):
         blocked += refused
     elif is_cure:
-        return []
-    return network.causes_among_running(name, blocked)
+        return ""
+    ruling = table.in_trouble(Operation.RESTART, {Trouble.PEER_PORT_CLOSED} if blocked else ())
+    if not ruling.is_refused:
+        return ""
+    causes = network.causes_among_running(name, blocked)
+    return ruling.named(before_symptom(causes, f"{name} is not restarted"))

@@ -112,11 +112,16 @@ _TROUBLES = (
     Row(
         "peer-port-is-closed",
         (Trouble.PEER_PORT_CLOSED,),
-        (),
+        (Op.RESTART,),
         Outcome.REFUSE,
-        "a peer port is closed",
+        "new connections between members fail",
         (remedy.by_hand(Action.OPEN_PORT, "open the peer port between all members"),),
-        not_advised=(*_NEED_PEERS, Op.RAISE_QUOTA, Op.RESTORE, Op.MOVE),
+        not_advised=(
+            *(each for each in _NEED_PEERS if each is not Op.RESTART),
+            Op.RAISE_QUOTA,
+            Op.RESTORE,
+            Op.MOVE,
+        ),
     ),
     Row(
         "member-is-cut-off",
