@@ -9,6 +9,7 @@ import pulumi
 import pytest
 
 from etcd_component.advice.text import Text, in_argument_terms
+from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import process, systemd
 from etcd_component.cli import inspect_text, main, terminal
 from etcd_component.model.errors import ReportedError
@@ -117,6 +118,12 @@ def test_an_error_of_the_command_line_quotes_a_banner_as_text(monkeypatch, capsy
     monkeypatch.setattr(sys, "argv", ["etcd-cluster", "status", "prod"])
     assert main.main() != 0
     assert_is_text(capsys.readouterr().err)
+
+
+@pytest.mark.parametrize("directory", ["/etc/etcd.service.d", "/usr/lib/service.d"])
+def test_a_file_name_is_one_word_of_an_advised_command(directory):
+    (command,) = leftovers._without(Path(directory, "a $(b).conf"), "etcd.service", "etcd-1").steps
+    assert re.search(r"'[\w/.]*a \$\(b\)\.conf';", command.line)
 
 
 def test_comments_of_a_proposed_inventory_are_text():

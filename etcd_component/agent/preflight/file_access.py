@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy, by_hand
@@ -105,7 +106,7 @@ def reachable(subject: Subject) -> Iterator[Finding]:
                 Remedy(
                     "run {chmod}{other}",
                     chmod=Command(
-                        f"chmod {_class_of_etcd(Path(path))}+x {path}", subject.options.name
+                        f"chmod {_class_of_etcd(Path(path))}+x {quote(path)}", subject.options.name
                     ),
                     other=other,
                 ),
@@ -186,7 +187,9 @@ def programs(subject: Subject) -> Iterator[Finding]:
                 f"{mount.point} is mounted with noexec, so no program can run from {directory}",
                 Remedy(
                     "run {remount}, and {keep}",
-                    remount=Command(f"mount -o remount,exec {mount.point}", subject.options.name),
+                    remount=Command(
+                        f"mount -o remount,exec {quote(str(mount.point))}", subject.options.name
+                    ),
                     keep=Manual(
                         Action.OTHER,
                         "add `,exec` to the end of its options in /etc/fstab or in its mount unit",

@@ -52,7 +52,7 @@ def closed_ports(ports: Sequence[int]) -> Iterator[Remark]:
     if closed := _closed_by_firewalld(ports):
         yield Remark(
             f"firewalld's default zone does not open {_named(closed)}. Unless another zone or a"
-            f" rich rule does, run `{firewalld_command(closed)}`"
+            f" rich rule does, run `{firewalld_command(closed)}` in a shell of root"
         )
 
 

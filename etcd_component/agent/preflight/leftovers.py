@@ -6,6 +6,7 @@ import contextlib
 import grp
 import re
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
@@ -93,13 +94,13 @@ def _without(drop_in: Path, unit: str, instance: str) -> Remedy:
     if drop_in.parent.name == f"{unit}.d" and drop_in.parts[1] not in {"usr", "lib"}:
         return Remedy(
             "remove it ({remove})",
-            remove=Command(f"rm {drop_in}; systemctl daemon-reload", instance),
+            remove=Command(f"rm {quote(str(drop_in))}; systemctl daemon-reload", instance),
         )
     own = f"/etc/systemd/system/{unit}.d"
     return Remedy(
         "switch it off for this unit alone ({mask})",
         mask=Command(
-            f"mkdir -p {own}; ln -s /dev/null {own}/{drop_in.name}; systemctl daemon-reload",
+            f"mkdir -p {own}; ln -s /dev/null {own}/{quote(drop_in.name)}; systemctl daemon-reload",
             instance,
         ),
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Command, Remedy
@@ -32,7 +33,8 @@ def program(subject: Subject) -> Iterator[Finding | Remark]:
         return
     real = os.path.realpath(etcd)
     problem = f"{real} has the SELinux type {label}, so systemd cannot start it"
-    fix = Remedy("run {relabel}", relabel=Command(f"restorecon -v {real}", subject.options.name))
+    relabel = Command(f"restorecon -v {quote(str(real))}", subject.options.name)
+    fix = Remedy("run {relabel}", relabel=relabel)
     yield Remark(problem + "; " + fix) if subject.has_joined else Finding(problem, fix)
 
 
