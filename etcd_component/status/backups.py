@@ -3,13 +3,13 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
 from etcd_component.status.results import Finding
 
-_LOOK = by_hand(Action.LOOK, "see `etcd-node backups` on a node")
+_BACKUP = Command("etcd-cluster backup")
 
 
 def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFacts, ...]:
@@ -51,11 +51,11 @@ def backup_findings(
     """
     for backup in backups:
         reason = f": {backup.error}" if backup.error else ""
-        look = NO_REMEDY if backup.error else _LOOK
+        look = _find_error(backup)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {described_age(now - backup.taken)} old" if backup.taken else "is missing"
             message = f"the newest backup in target {backup.target} {age}{reason}"
-            yield Finding("backup-old", message, look)
+            yield Finding("backup-old", message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
                 f"no recent backup in target {backup.target} was verified by a restore{reason}"
@@ -67,9 +67,20 @@ def backup_findings(
             attempts = "backup" if is_first else f"{backup.failures} backups"
             message = f"the last {attempts} to target {backup.target} failed{reason}"
             remedy = Remedy(
-                "{look}{fix}, then run {again} on a node",
+                "{look}fix that, then run {again} on a node",
                 look=look and look + "; ",
-                fix=Manual(Action.OTHER, "fix that"),
                 again=Command(f"etcd-node backup --cluster {cluster}", voter),
             )
             yield Finding("backup-failed", message, remedy, note=is_first)
+
+
+def _find_error(backup: BackupFacts) -> Remedy:
+    """It has no words if there is an error, because the problem quotes that."""
+    if backup.error:
+        words = f"correct this error of target {backup.target}: {backup.error.removesuffix('.')}"
+        return Remedy("", fix=Manual(Action.OTHER, words))
+    words = (
+        f"find out why target {backup.target} is behind, with `etcd-node backups` and"
+        " `systemctl list-timers` as root on a node"
+    )
+    return Remedy("see `etcd-node backups` on a node", look=Manual(Action.LOOK, words))

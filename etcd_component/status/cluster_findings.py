@@ -1,12 +1,24 @@
 """Findings about a cluster as a whole: authentication, alarms, users and roles."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from etcd_component.advice.clients import unmanaged_advice
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import (
+    DEFRAG,
+    UP,
+    Action,
+    Change,
+    Command,
+    Edit,
+    Manual,
+    Remedy,
+    by_hand,
+)
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.etcd_api.versions import alarm_names_corrupt_member, numbers
+from etcd_component.shared.space.defrag import is_safe
 from etcd_component.status import access
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Observation, Row
@@ -53,11 +65,30 @@ def cluster_findings(
             continue
         member = names.get(alarm.member_id, "")
         if alarm.kind == NOSPACE:
-            remedy = Remedy("run {defrag}", defrag=DEFRAG)
+            remedy = _make_room(observation, rows)
             yield Finding("alarm", "alarm NOSPACE: writes are rejected", remedy, member)
         else:
             look = Remedy("see {alarms}", alarms=Command("etcdctl alarm list")).as_partial()
             yield Finding("alarm", f"alarm {alarm.kind}", look, member)
+
+
+def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
+    """A defragmentation alone ends NOSPACE only if what is in use leaves enough room."""
+    full = [
+        row
+        for row in rows
+        if row.observed.takes_part and not is_safe(replace(row.observed, size=row.observed.in_use))
+    ]
+    if not full:
+        return Remedy("run {defrag}", defrag=DEFRAG)
+    if observation.cluster.situation.under_way and any(row.awaits_higher_quota for row in full):
+        return Remedy("run {up} for the higher quota, then run {defrag}", up=UP, defrag=DEFRAG)
+    return Remedy(
+        "data and history fill the quota: raise {quota}, run {up}, then run {defrag}",
+        quota=Edit("etcd_quota", Change.RAISE),
+        up=UP,
+        defrag=DEFRAG,
+    ).otherwise(f"or try `{DEFRAG.line} --compact`, which drops the history")
 
 
 _FIND_MAJORITY = Remedy(

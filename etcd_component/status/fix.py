@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from enum import IntEnum, auto
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Step
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.restore_findings import TWO_CLUSTERS
@@ -53,15 +53,25 @@ def _urgency(finding: Finding, report: Report) -> _Urgency:
     )
     applies = {
         _Urgency.SPLIT_BRAIN: key in {TWO_CLUSTERS, "former-member"},
-        _Urgency.CAUSE: finding.is_cause or key in {"not-mounted", "disk-full", "other-member"},
+        _Urgency.CAUSE: finding.is_cause or key in {"disk-full", "other-member"},
         _Urgency.ALARM: key == "alarm",
-        _Urgency.SILENT_MACHINE: key == "no-answer" and has_cure,
+        _Urgency.SILENT_MACHINE: key == "no-answer"
+        and has_cure
+        and _is_silent(finding.member, report),
         _Urgency.UNFINISHED: key in _UNFINISHED,
         _Urgency.OUTAGE: is_outage and has_cure,
         _Urgency.UNEXPLAINED_OUTAGE: is_outage or key == "no-list",
         _Urgency.OTHER: has_cure,
     }
     return next((urgency for urgency in applies if applies[urgency]), _Urgency.UNEXPLAINED)
+
+
+def _is_silent(member: str, report: Report) -> bool:
+    """Whether SSH has failed too. During a move, it may have tried the former address."""
+    has_failed = any(
+        (each.key, each.member) == ("not-inspected", member) for each in report.findings
+    )
+    return has_failed and Operation.MOVE not in report.situation.under_way
 
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
@@ -84,7 +94,7 @@ def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
     doubts = (
         step
         for each in problems
-        if each.key == "not-inspected" or (each.key == "unit-down" and not (edited or each.steps))
+        if each.key == "not-inspected" or (each.key in OUTAGES and not (edited or each.steps))
         if is_on_all or each.member in edited
         for step in each.own_steps
     )
@@ -92,7 +102,9 @@ def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
 
 
 def _shape(finding: Finding) -> tuple[str, list[Action | type]]:
-    return finding.key, [
+    # Without a known cause, the fault may be on any of the members that do not serve.
+    is_unexplained = finding.key in OUTAGES and not finding.steps
+    return "" if is_unexplained else finding.key, [
         step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
     ]
 
@@ -128,7 +140,7 @@ def _runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
         words += ["--stack", *named]
     elif program == "etcd-cluster":
         words = [program, command, *named, *rest]
-        words += only if step.line.startswith(DEFRAG.line) else []
+        words += only if command in {"defrag", "backup"} else []
     elif program == "etcdctl":
         login = " ".join(["etcd-cluster etcdctl", *named, *only])
         words = [f'eval "$({login})" &&', step.line]

@@ -4,6 +4,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, replace
 from datetime import UTC, datetime
+from itertools import compress
 from typing import Any
 
 from etcd_component.advice.remedy import Change, Command, Edit, Step
@@ -34,6 +35,9 @@ _COLUMNS = (
     "cert expires",
 )
 _RIGHT_ALIGNED = {"index", "lag", "db size", "in use", "quota"}
+_DISPENSABLE = ("index", "cert expires", "in use", "lag")
+"""The columns that a narrow terminal omits, in this order."""
+_WIDE = 100
 _MAX_HEALTH = 16
 _COLOURS = {ExitStatus.HEALTHY: "1;32", ExitStatus.FINDINGS: "1;33", ExitStatus.NO_QUORUM: "1;31"}
 
@@ -62,7 +66,7 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
         last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
         yield f"last defragmentation: {last if timer.finished else 'none'}"
     yield ""
-    yield from _table([_COLUMNS, *(_cells(row) for row in report.rows)])
+    yield from _fitting_table([_cells(row) for row in report.rows], width)
     yield ""
     if not report.findings:
         yield "No drift."
@@ -150,19 +154,29 @@ def _shortened(text: str, length: int) -> str:
     return text if len(text) <= length else f"{text[: length - 1]}…"
 
 
+def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
+    for count in range(len(_DISPENSABLE) + 1):
+        shown = [column not in _DISPENSABLE[:count] for column in _COLUMNS]
+        lines = list(_table([tuple(compress(row, shown)) for row in (_COLUMNS, *rows)]))
+        if width >= _WIDE or max(map(len, lines)) <= width:
+            break
+    return lines
+
+
 def _table(rows: Sequence[Sequence[str]]) -> Iterator[str]:
     """Aligned columns. The last cell of a shorter row spans the remaining columns."""
+    columns = rows[0]
     widths = [
-        max(len(row[index]) for row in rows if index < len(row) - 1 or len(row) == len(_COLUMNS))
-        for index in range(len(_COLUMNS))
+        max(len(row[index]) for row in rows if index < len(row) - 1 or len(row) == len(columns))
+        for index in range(len(columns))
     ]
     for row in rows:
         cells = [
             cell.rjust(width) if column in _RIGHT_ALIGNED else cell.ljust(width)
-            for column, cell, width in zip(_COLUMNS, row, widths, strict=False)
+            for column, cell, width in zip(columns, row, widths, strict=False)
         ]
-        if len(row) < len(_COLUMNS):
-            width = sum(widths[len(row) - 1 :]) + 2 * (len(_COLUMNS) - len(row))
+        if len(row) < len(columns):
+            width = sum(widths[len(row) - 1 :]) + 2 * (len(columns) - len(row))
             cells[-1] = _shortened(row[-1], width)
         yield f"  {'  '.join(cells)}".rstrip()
 

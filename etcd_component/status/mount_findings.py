@@ -20,7 +20,7 @@ def with_mounts(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fi
     missing = {row.name: disk for row in rows if row.facts and (disk := row.facts.missing_disk)}
     for name, disk in missing.items():
         remedy = Remedy("{fix}; then check again", fix=disk.fix(name))
-        yield Finding("not-mounted", disk.problem, remedy, name)
+        yield Finding("not-mounted", disk.problem, remedy, name, explains=(name,))
     for row in rows:
         yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
     voters = [row.name for row in rows if row.observed.is_voter and row.name in missing]

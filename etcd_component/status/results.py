@@ -9,6 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
@@ -232,6 +233,12 @@ class Row:
             return False
         # An error of the machine stays in the journal after a later start has overcome it.
         return not facts.crash or (bool(facts.members) and facts.crash_kind == "machine")
+
+    @property
+    def awaits_higher_quota(self) -> bool:
+        """Whether it has yet to restart with the higher quota that the stack has for it."""
+        files = self.declared.files if self.declared else None
+        return files is not None and 0 < self.observed.quota < quota_in(files.settings)
 
     @property
     def is_bare(self) -> bool:

@@ -21,7 +21,8 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
     else:
         words = f"start the machine of {row.name}; if it runs, check its etcd and the network to it"
         remedy = Remedy(
-            "nothing shows whether its machine runs (docs/operations/dead-machine.md)",
+            "it is unknown whether its machine is off, cut off or elsewhere"
+            " (docs/operations/dead-machine.md)",
             start=Manual(Action.START_MACHINE, words, row.name),
         )
     return Finding("no-answer", f"{problem} at {seen.address}: {seen.error}", remedy, row.name)

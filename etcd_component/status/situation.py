@@ -8,7 +8,6 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
-from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     Operation,
@@ -66,7 +65,7 @@ def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> ta
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
     has_quorum = any(row.observed.healthy for row in rows)
     troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
-    cures = [Operation.RAISE_QUOTA] if any(map(_awaits_higher_quota, rows)) else []
+    cures = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
     ruling = table.decide(replace(situation, troubles=troubles), asked, cures)
     # The remedy has to work while they are down.
     return table.decide(situation, asked, cures) if ruling.is_refused else ruling
@@ -85,11 +84,6 @@ def _is_stopped(row: Row) -> bool:
     files = row.declared.files if row.declared else None
     is_sound = row.facts is not None and row.facts.stage == "joined" and not row.facts.crash
     return is_sound and files is not None and not files.rolled_out
-
-
-def _awaits_higher_quota(row: Row) -> bool:
-    files = row.declared.files if row.declared else None
-    return files is not None and 0 < row.observed.quota < quota_in(files.settings)
 
 
 def admitted(

@@ -36,7 +36,7 @@ _OF_MEMBERSHIP = frozenset({
 """What a member shows while it joins, leaves or moves."""
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
 """The operations that concern only some members."""
-_WITHOUT_DATA = frozenset({"wiped", "data-lost"})
+_WITHOUT_DATA = frozenset({"wiped", "data-lost", "data-broken"})
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))

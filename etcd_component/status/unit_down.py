@@ -43,7 +43,11 @@ def unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         )
     # systemd starts an etcd that fails again and again, so one in these states was stopped.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}
-    if is_stopped or has_drift or _OUR_FILES.search(crash):
+    # A repair also gives the data back to etcd's user.
+    is_denied = "ermission denied" in crash and bool(
+        row.declared and row.declared.data_dir in crash
+    )
+    if is_stopped or has_drift or is_denied or _OUR_FILES.search(crash):
         finding = row.repairable(_KEY, problem)
         if line := row.start_command:
             start = Remedy(
@@ -62,5 +66,5 @@ def unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
 def _start(row: Row, facts: Facts) -> Command | None:
     """The step after a cure, if systemd has stopped trying and the member may run."""
     if facts.unit in {"inactive", "failed"} and row.may_start:
-        return Command(f"systemctl start {row.unit}", row.name)
+        return Command(f"systemctl start --no-block {row.unit}", row.name)
     return None

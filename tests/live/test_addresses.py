@@ -74,7 +74,7 @@ def test_members_follow_their_machines_to_new_addresses(network, project, connec
     assert written.returncode == 0, written.stderr
 
     readdress(network, {10: 110, 11: 111, 12: 112})
-    assert "keep etcd_seq: the member moves" in " ".join(stack.status().text.split())
+    assert "is off, cut off or elsewhere" in " ".join(stack.status().text.split())
     write(stack, network, 110, 112, 111)
     assert "etcd-2 is a member on" in stack.up(check=False).text
     write(stack, network, 110, 111, 112)

@@ -104,7 +104,8 @@ def test_a_restore_is_proposed_for_a_single_member_with_corrupt_data() -> None:
     ("message", "proposed"),
     [
         ("listen tcp 10.10.10.11:2380: bind: address already in use", []),
-        ("open /data/etcd/member/snap/db: permission denied", []),
+        ("open /data/etcd/member/snap/db: permission denied", REPAIR),
+        ("open /var/log/etcd.log: permission denied", []),
         ("open /etc/etcd/etcd/server.key: permission denied", REPAIR),
         ("open /data/etcd/member/snap/db: read-only file system", []),
         ("failed to verify flags", []),
@@ -165,7 +166,7 @@ def test_the_cluster_version_is_taken_from_members_that_answer() -> None:
 
 def test_a_wiped_node_needs_a_rejoin_number_that_was_never_used() -> None:
     observation = wiped(three())
-    assert [finding.key for finding in analyze(observation).findings] == ["no-answer", "wiped"]
+    assert [finding.key for finding in analyze(observation).findings] == ["wiped", "no-answer"]
     assert edits(observation) == REJOIN
     # The wiped node no longer has the last number; the stack does.
     assert edits(wiped(three(rejoin=4))) == ["10.10.10.11: { etcd_seq: 2, etcd_rejoin: 5 }"]

@@ -61,7 +61,7 @@ def test_the_first_machine_after_a_power_cut_needs_another_and_no_repair(well, h
     facts = {"members": well.status.members, **(crash if has_crashed_before else {})}
     report = analyze(booted(off(well, 2, 3), 1, **facts))
     own = of_member(report, "etcd-1")
-    assert own[-1].message == (
+    assert own[0].message == (
         "etcd is running, and waits for a quorum; start another machine: etcd-2 or etcd-3"
     )
     assert started(own) == ["etcd-2", "etcd-3"]
@@ -83,7 +83,7 @@ def test_only_the_stopped_members_are_repaired(well):
 
 def test_members_that_all_wait_for_each_other_are_not_repaired(well):
     report = analyze(booted(booted(booted(well, 1), 2), 3))
-    assert "check that they reach each other's peer port" in report.findings[-1].message
+    assert "check that they reach each other's peer port" in report.findings[0].message
     assert list(formats.edits(report)) == []
 
 

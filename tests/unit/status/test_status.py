@@ -549,7 +549,7 @@ def test_lost_data_needs_a_rejoin_number_that_was_not_used_yet(three: DesiredClu
     observation = with_facts(healthy(three), 3, stage="lost", rejoin=4, unit="failed")
     observation = with_status(observation, 3, error="nothing listens there")
     report = analyze(observation)
-    assert [finding.key for finding in report.findings] == ["no-answer", "data-lost", "unit-down"]
+    assert [finding.key for finding in report.findings] == ["data-lost", "unit-down", "no-answer"]
     assert list(formats.edits(report)) == ["10.10.10.12: { etcd_seq: 3, etcd_rejoin: 5 }"]
 
 

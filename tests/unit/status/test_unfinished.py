@@ -80,7 +80,7 @@ def test_a_wiped_node_needs_a_rejoin_also_after_a_repair_has_failed_on_it(well, 
     seen = during(well, Operation.REPAIR, 3)
     seen = with_facts(seen, 3, stage=stage, data="none", unit="inactive")
     report = analyze(with_status(seen, 3, error="connection refused"))
-    assert [each.key for each in report.findings] == ["repair-unfinished", "no-answer", "wiped"]
+    assert [each.key for each in report.findings] == ["repair-unfinished", "wiped", "no-answer"]
     assert report.findings[0].steps == (Edit("etcd_rejoin", 1, "etcd-3"), UP)
     assert list(formats.edits(report)) == ["10.10.10.12: { etcd_seq: 3, etcd_rejoin: 1 }"]
 
@@ -121,7 +121,7 @@ def test_a_stopped_member_in_half_a_restart_gets_the_command_that_starts_it(well
     seen = with_facts(
         silent(during(well, Operation.RESTART, 2, 3), 1), 1, unit="inactive", data="whole"
     )
-    update, _, unit = analyze(seen).findings
+    update, unit, _ = analyze(seen).findings
     assert "while a voter is down: run `systemctl start etcd` on etcd-1; to take" in update.message
     assert "`systemctl start etcd` on its node" in unit.message
     assert unit.steps == (Edit("etcd_repair", 1, "etcd-1"), UP)
