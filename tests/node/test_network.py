@@ -71,6 +71,15 @@ def test_each_kind_of_rule_is_one_cause(three, lab, rule, words):
 
 
 @pytest.mark.slow
+def test_member_whose_own_port_is_closed_comes_back(three, lab):
+    """The gate cannot see that port from outside, so it must not need it."""
+    three.change(snapshot_count=9997)
+    with faults.closed_port(lab, 10):
+        assert "etcd-1: restarted" in three.rollout(1).stdout
+        assert "header" in three.put(1, "key", "value")
+
+
+@pytest.mark.slow
 def test_cut_off_member_is_told_from_stopped_and_dead_ones(cluster, nodes):
     three = cluster(3).bootstrap(access=True)
     three.waits = {"login": 0}

@@ -32,7 +32,9 @@ if TYPE_CHECKING:
 
 _STEP_SECONDS = 3.0
 _ANSWER_SECONDS = 1.0
-_ECHO = "//version?" + "0" * 20_000
+_HEALTH = "/raft/probing"
+"""What members ask each other. Unlike `/version`, it never waits for the database."""
+_ECHO = f"/{_HEALTH}?" + "0" * 20_000
 """Go's HTTP server redirects a doubled slash and repeats the query, so both directions carry full
 packets. etcd logs nothing."""
 _SMALL_SEGMENTS = ((socket.IPPROTO_TCP, socket.TCP_MAXSEG, struct.pack("i", 536)),)
@@ -89,7 +91,7 @@ def _converse(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link
         begun = time.monotonic()
         if ask(seconds, is_large=False)[0] != links.ANSWERED:
             return link
-        patience = seconds + 2 * (time.monotonic() - begun)
+        patience = 2 * (seconds + time.monotonic() - begun)
         is_lost = ask(patience, is_large=True)[0] == _STALLED
         is_lost = is_lost and ask(seconds, is_large=False)[0] == links.ANSWERED
         return replace(link, loses_large_packets=is_lost)
@@ -108,7 +110,7 @@ def _ask(
     connection = Connection(url, tls, lambda _, port, limit: dial(address, port, limit, options))
     try:
         with contextlib.closing(connection):
-            is_etcd = b'"etcdserver"' in connection.get("/version", seconds)
+            is_etcd = b'"OK":true' in connection.get(_HEALTH, seconds)
             if is_etcd and is_large:
                 connection.get(_ECHO, seconds)
     except (CertificateUntrusted, CertificateRefused) as error:

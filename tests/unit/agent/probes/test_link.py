@@ -41,7 +41,7 @@ def test_each_stage_has_its_outcome(server):
         assert outcome(f"https://127.0.0.1:{closed.getsockname()[1]}") == links.REFUSED
     assert outcome(server.url) == links.OPEN
     assert outcome(server.url, server.client()) == links.FOREIGN
-    server.answers.append((OK, b'{"etcdserver":"3.6.16"}'))
+    server.answers.append((OK, b'{"OK":true}'))
     assert outcome(server.url, server.client()) == links.ANSWERED
     server.authority = Authority()
     assert outcome(server.url, server.client()) == links.TLS_FAILED
