@@ -252,7 +252,7 @@ COMMANDS = {
     "facts": _unlocked(
         "report.facts",
         "the state of this machine, as JSON, for `etcd-cluster status`",
-        options.DataOptions,
+        options.FactsOptions,
     ),
     "inspect": _unlocked(
         "adopt.discover", "the etcds that run here, as JSON, for `etcd-cluster inspect`"

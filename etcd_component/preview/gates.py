@@ -202,7 +202,7 @@ def _is_stopped(row: Row) -> bool:
 
 
 def _is_active(row: Row) -> bool:
-    return row.facts.unit == "active" if row.facts else not row.observed.error
+    return row.facts.unit == "active" if row.facts and row.facts.unit else not row.observed.error
 
 
 def _view(own: Row, rows: Sequence[Row], alarms: tuple[Alarm, ...], new_quota: int) -> gate.View:

@@ -26,6 +26,7 @@ from etcd_component.status.silence import not_inspected
 from etcd_component.status.situation import admitted, situation_of
 from etcd_component.status.symptoms import causes_first
 from etcd_component.status.unfinished import with_unfinished
+from etcd_component.status.unknown_findings import with_unknowns
 from etcd_component.status.unrecorded_members import successor, unrecorded_findings
 from etcd_component.status.zones import zone_findings
 
@@ -44,20 +45,18 @@ def analyze(observation: Observation) -> Report:
     names = {row.observed.listed.id: row.name for row in rows if row.observed.listed}
     backups = newest_backups(observation.facts.values(), observation.time)
     serving = next((row.name for row in voters if row.observed.healthy), "")
+    of_members = with_lost_writes(rows, member_findings(observation, rows))
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
-        cause_findings(rows),
         cluster_findings(observation, rows, has_quorum=has_quorum),
-        with_mounts(
-            rows, with_disks(rows, with_lost_writes(rows, member_findings(observation, rows)))
-        ),
+        with_mounts(rows, with_disks(rows, chain(cause_findings(rows), of_members))),
         unrecorded_findings(observation, rows),
         backup_findings(backups, observation.time, cluster.name, serving),
         future_findings(observation.inspected, observation.time, cluster.name, serving),
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),
     )
-    seen = list(findings)
+    seen = list(with_unknowns(rows, findings))
     situation = situation_of(observation, rows, seen)
     if not cluster.missing:
         restores = with_restores(observation, rows, seen)

@@ -12,7 +12,7 @@ def cause_findings(rows: tuple[Row, ...]) -> Iterator[Finding]:
     """One finding for each cause."""
     networks = links.networks(rows)
     nodes = {
-        row.name: replace(row.facts.readings, network=networks[row.name])
+        row.name: replace(row.facts.all_readings, network=networks[row.name])
         for row in rows
         if row.facts
     }

@@ -1,6 +1,8 @@
 """Inspection of nodes over SSH: runs `etcd-node facts` with the system's `ssh`."""
 
+import time
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import BinaryIO
 
 from etcd_component.model.login import Login
@@ -12,7 +14,9 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import parse
 
 SECONDS = 9
-"""Limit of one inspection, connecting included."""
+"""Limit of a login."""
+_INSPECTION_SECONDS = SECONDS + 16
+"""The agent reports within 12 s of its start, whatever hangs; this must not cut it short."""
 LIST_SECONDS = 300
 """Limit for listing backups, in targets that may be slow. ssh notices a dead node sooner."""
 
@@ -24,14 +28,19 @@ class AgentError(InspectionError):
     """The node was reached, and the agent has failed there."""
 
 
-def inspect(cluster: str, data_dir: str, node: Login | SshClient) -> Facts | str:
+def inspect(
+    cluster: str, data_dir: str, node: Login | SshClient, *, is_brief: bool = True
+) -> Facts | str:
     """The facts about an instance, whose node may be new; a text is why it was not inspected."""
     # The data directory is an argument, because a wiped node has no configuration that names it.
-    arguments = ["facts", "--cluster", cluster, "--data", data_dir]
+    arguments = ["facts", "--cluster", cluster, "--data", data_dir, *(["--brief"] * is_brief)]
+    asked = time.time()
     try:
-        return parse(run_agent(node, arguments, SECONDS))
+        facts = parse(run_agent(node, arguments, _INSPECTION_SECONDS))
     except InspectionError as error:
         return str(error)
+    clock = replace(facts.readings.clock, asked=asked, answered=time.time())
+    return replace(facts, readings=replace(facts.readings, clock=clock)) if clock.read else facts
 
 
 def run_agent(

@@ -61,7 +61,7 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
                 continue
             tunnels[member.client_url] = partial(relay.dial, node)
             inspections[member.name] = pool.submit(
-                nodes.inspect, cluster.name, member.data_dir, node
+                nodes.inspect, cluster.name, member.data_dir, node, is_brief=False
             )
         statuses, cluster_status = query_members(cluster, tls, tunnels)
     facts |= {name: inspection.result() for name, inspection in inspections.items()}

@@ -31,6 +31,8 @@ def unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
     """`has_drift` is whether the files or the binary on the node differ from the stack's."""
     crash = facts.crash
     problem = f"its systemd unit is {facts.unit}" + (f": {crash}" if crash else "")
+    if (ending := facts.readings.ending).kind:
+        problem += f" ({ending})"
     if error := next((error for error in _ON_THE_NODE if error in crash), ""):
         remedy = Remedy(
             "{cure}", cure=Manual(*_ON_THE_NODE[error], row.name), then=_start(row, facts)

@@ -13,9 +13,9 @@ from dev.clients.monitor import Labels, MonitorClient, shorten_intervals
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import shell
+from dev.nodes.machine_faults import slow_disk
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import Connect, inventory
-from tests.live.slow import slow_disk
 
 pytestmark = pytest.mark.feature("monitoring")
 

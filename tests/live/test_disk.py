@@ -101,8 +101,7 @@ def test_backups_leave_room_for_etcd_and_a_full_disk_is_named(
     with contextlib.suppress(ApiError, OSError):
         fill(etcdctl.access(), 64)
     on_all(nodes, "systemctl restart --no-block etcd")
-    # On a busy machine, the inspection of a node whose etcd is restarting can run out of time.
-    eventually("all full disks are named", lambda: advises_only_space(stack, 1, 2, 3))
+    assert advises_only_space(stack, 1, 2, 3)
     own = shell(nodes, FIRST, "etcd-node status", check=False)
     assert "backups in /var/backups/etcd" in own
     assert "etcd_rejoin" not in own

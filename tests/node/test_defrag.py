@@ -15,9 +15,9 @@ from pathlib import Path
 import pytest
 
 from dev.lab.releases import VERSIONS
+from dev.nodes.machine_faults import etcd_process, strace
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
-from tests.live.slow import etcd_process, strace
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, credentials, eventually, in_parallel
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import ssl
 import time
@@ -212,6 +213,16 @@ def _is_rejected(url: str) -> bool:
         tcp.handshake(each, parts.port or 0) for each in tcp.addresses_of(parts.hostname or "")
     )
     return any(each.outcome in {links.REJECTED, links.DROPPED} for each in tries)
+
+
+def advance_log(client: Client, voter_url: str, seconds: float) -> None:
+    """Have a cluster write one entry to its Raft log, if it can.
+
+    `auth/status` changes nothing, but goes through the log, also if it is then refused for the lack
+    of a login.
+    """
+    with contextlib.suppress(ApiError):
+        client.connection(voter_url).call("auth/status", {}, "", seconds)
 
 
 def _state_of(content: bytes) -> PeerState:

@@ -260,6 +260,7 @@ def unpack(archive: Path, release: Path) -> None:
                 if not missing:
                     return
     except (tarfile.TarError, zlib.error, EOFError, OSError) as error:
+        host.require_inodes("etcd", VERSIONS, "; nothing was installed")
         refuse(
             f"the archive cannot be unpacked; nothing was installed ({error}). Its checksum is"
             f" right, so the file was published broken, or the disk under {VERSIONS} is full"

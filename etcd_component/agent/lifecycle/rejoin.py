@@ -13,13 +13,13 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.fence import record, returning
 from etcd_component.agent.member import (
     config_file,
-    crash,
     data_directory,
     divergence,
     readiness,
     software,
     space,
 )
+from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.upgrade import version_change
@@ -207,6 +207,7 @@ def check_quorum_of_others(instance: Instance, client: Client, members: Sequence
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
     """The copy stays on the same disk, which must also have room for the new data."""
     needed = reference.size // MIB + _SPARE_MIB
+    host.require_inodes("a rejoin", instance.data, "; no changes were made")
     free = host.free_mib(instance.data)
     if free < needed:
         refuse(

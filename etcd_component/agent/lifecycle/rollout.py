@@ -28,6 +28,7 @@ from etcd_component.agent.upgrade import (
     version_switch,
 )
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.machine.paths import RUN
 from etcd_component.shared.members.version import Change, is_change
@@ -204,7 +205,7 @@ class Rollout:
         if not node_state.started_with(paths):
             refuse(
                 f"{name} was restarted, but {RUN} has no record of it, so every update would"
-                " restart it again. Free space there and run `pulumi up` again"
+                f" restart it again. {write_errors.advice(RUN)} and run `pulumi up` again"
             )
         after = f" after {self._handed_to} took over as leader" if self._handed_to else ""
         role = "voter" if own.is_voter else "learner"

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 1.5
-"""For each request: `etcd-cluster status` gives a node nine seconds in all."""
+"""For each request: `etcd-cluster status` waits eight seconds for the comparison."""
 _RECOVERY = 15
 """Seconds for crashed members to restart and elect a leader."""
 _RECENT = 60

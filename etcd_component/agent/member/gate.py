@@ -16,6 +16,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import RUN
@@ -58,7 +59,7 @@ def pass_gate(
     if not markers.can_note_start(paths, start.start_inputs(paths)):
         refuse(
             f"{instance.name} is not restarted: {RUN}, which records what a member was started"
-            f" with, is not writable. Free space there (`df {RUN}`) and run `pulumi up` again"
+            f" with, is not writable. {write_errors.advice(RUN)} and run `pulumi up` again"
         )
     turn.take()
     remaining = attempts(run.waits.gate, _PAUSE)

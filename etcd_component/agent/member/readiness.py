@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -11,13 +10,13 @@ from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
-from etcd_component.agent.member import config_file, crash, divergence, shutdown
+from etcd_component.agent.etcd.client import advance_log
+from etcd_component.agent.member import config_file, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
-from etcd_component.agent.probes import survey
+from etcd_component.agent.probes import crash, survey
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import pause_after
-from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
@@ -133,14 +132,10 @@ def _advance_log(instance: Instance, client: Client, turn: int) -> None:
     member that was more than 5000 entries behind refuses its own announcement ("too many
     requests"), and does not become ready. Source: `applySnapshot` in `server/etcdserver/server.go`,
     3.5 to 3.7.
-
-    `auth/status` changes nothing, but goes through the log, also if it is then refused for the lack
-    of a login.
     """
     members = client.members_or_none(instance.new_peer_url, _ADVANCE_SECONDS) or ()
     if urls := voter_urls(members, instance.peer_urls):
-        with contextlib.suppress(ApiError):
-            client.connection(urls[turn % len(urls)]).call("auth/status", {}, "", _ADVANCE_SECONDS)
+        advance_log(client, urls[turn % len(urls)], _ADVANCE_SECONDS)
 
 
 def why_given_up(state: UnitState, failures: int, limit: int) -> str:

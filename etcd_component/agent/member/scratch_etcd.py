@@ -8,7 +8,7 @@ import subprocess
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import crash
+from etcd_component.agent.probes import crash
 from etcd_component.agent.system import locking
 from etcd_component.agent.system.privileges import user
 from etcd_component.shared.io import files

@@ -13,6 +13,7 @@ from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, mounts, process
+from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.finding import Finding, listed
 from etcd_component.shared.machine.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
@@ -181,4 +182,9 @@ def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
         yield Finding(
             f"only {free} MiB are free for {options.data}",
             by_hand(Action.FREE_DISK, f"free at least {_FREE_MIB} MiB"),
+        )
+    if not (ours or host.has_inodes(real)):
+        yield Finding(
+            f"the disk of {options.data} is out of inodes",
+            by_hand(Action.FREE_DISK, write_errors.free_inodes(options.data)),
         )

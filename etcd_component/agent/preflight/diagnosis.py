@@ -36,4 +36,5 @@ def _target(subject: Subject) -> Target:
         f"https://{host}:{options.client_port}" if host else "",
         tuple(peer for peer in parse_peers(options.peers) if peer.name != options.name),
         is_preflight=True,
+        is_member=subject.has_joined,
     )

@@ -1,33 +1,27 @@
-"""Checks of the data disk: free space, speed, and whether it is persistent."""
+"""Checks of the data disk: free space, and whether it is persistent."""
 
 from __future__ import annotations
 
-import os
-import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import required_disks
 from etcd_component.agent.system import host, mounts
-from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from etcd_component.agent.preflight.subject import Subject
 
 DEFAULT_QUOTA = 8 << 30
 _LEAST_MIB = 512
-_SLOW_MS = 10.0
-_WRITES, _WRITE_BYTES, _WRITE_SECONDS = 20, 2300, 20.0
 _VOLATILE = {"tmpfs", "ramfs"}
 
 
 def room(subject: Subject) -> Iterator[Finding | Remark]:
-    """The data directory has free space and is writable and fast enough."""
+    """The data directory has free space."""
     if mounts.missing(subject.data):
         return  # This would measure the disk below.
     directory = host.existing_parent(subject.real)
@@ -38,36 +32,6 @@ def room(subject: Subject) -> Iterator[Finding | Remark]:
         fix = by_hand(Action.FREE_DISK, words, subject.options.name)
         # A change of a member may fix a full disk, for example a higher etcd_repair.
         yield Remark(problem) if subject.has_joined else Finding(problem, fix)
-        return
-    try:
-        milliseconds = synchronous_write(directory)
-    except OSError:
-        yield Finding(
-            f"{directory} is not writable",
-            by_hand(
-                Action.OTHER, Text("mount it read-write, or set {etcd_data} to another directory")
-            ),
-        )
-        return
-    if milliseconds > _SLOW_MS:
-        yield Remark(
-            f"the disk under {directory} needs {milliseconds:.1f} ms for a synchronous write; etcd"
-            " needs less than 10 ms. Use an SSD, or expect leader elections"
-        )
-
-
-def synchronous_write(directory: Path) -> float:
-    """The duration of a synchronous write in milliseconds. Raises OSError.
-
-    Like etcd, this writes small records and waits for the disk after each one. The directory is
-    left unchanged.
-    """
-    with files.private_file(directory, ".etcd-node.", os.O_DSYNC) as (probe, _):
-        begun, written = time.monotonic(), 0
-        while written < _WRITES and time.monotonic() - begun < _WRITE_SECONDS:
-            os.write(probe, bytes(_WRITE_BYTES))
-            written += 1
-        return (time.monotonic() - begun) / written * 1000
 
 
 def kind(subject: Subject) -> Iterator[Finding | Remark]:

@@ -11,6 +11,7 @@ from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, 
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
+from etcd_component.shared.io import write_errors
 from etcd_component.shared.machine.finding import Finding, Remark
 from etcd_component.shared.machine.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
@@ -173,6 +174,11 @@ def programs(subject: Subject) -> Iterator[Finding]:
         there, version = host.existing_parent(VERSIONS), subject.options.version
         free = host.free_mib(there)
         is_there = subject.has_joined or (version and (VERSIONS / version).is_dir())
+        if not (is_there or host.has_inodes(there)):
+            yield Finding(
+                f"the disk of {there}, where etcd's programs are installed, is out of inodes",
+                by_hand(Action.FREE_DISK, write_errors.free_inodes(there), subject.options.name),
+            )
         if free < _PROGRAMS_MIB and not is_there:
             yield Finding(
                 f"only {free} MiB are free in {there}, where etcd's programs are installed",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import threading
 import time
 from typing import TYPE_CHECKING, TypeVar
@@ -15,11 +16,14 @@ _T = TypeVar("_T")
 
 
 def gather(
-    probes: Mapping[str, Callable[[], _T]], seconds: float
+    probes: Mapping[str, Callable[[], _T]],
+    seconds: float,
+    shorter: Mapping[str, float] | None = None,
 ) -> tuple[dict[str, _T], tuple[Unknown, ...]]:
     """The results that are ready within `seconds`, by name, and why each other one is missing.
 
     A probe that is late keeps running until the program ends, so it must change nothing.
+    `shorter` has the limits of probes that are not worth the whole wait.
     """
     results: dict[str, _T] = {}
     errors: dict[str, Unknown] = {}
@@ -32,12 +36,25 @@ def gather(
 
     # Python waits for the threads of a pool when it exits, but not for daemons.
     threads = [threading.Thread(target=attempt, args=(name,), daemon=True) for name in probes]
-    end = time.monotonic() + seconds
+    begun, limits = time.monotonic(), {**dict.fromkeys(probes, seconds), **(shorter or {})}
     for thread in threads:
         thread.start()
-    for thread in threads:
-        thread.join(max(end - time.monotonic(), 0))
+    for name, thread in zip(probes, threads):
+        thread.join(max(begun + limits[name] - time.monotonic(), 0))
     ready = {name: results[name] for name in probes if name in results}
-    late = f"no answer within {seconds:g} s"
     missing = (name for name in probes if name not in ready)
-    return ready, tuple(errors.get(name) or Unknown(name, late, timed_out=True) for name in missing)
+    return ready, tuple(
+        errors.get(name) or Unknown(name, f"no answer within {limits[name]:g} s", timed_out=True)
+        for name in missing
+    )
+
+
+def once(function: Callable[[], _T]) -> Callable[[], _T]:
+    """A function whose result several probes share. Only those that call it wait for it."""
+    lock, cached = threading.Lock(), functools.cache(function)
+
+    def shared() -> _T:
+        with lock:
+            return cached()
+
+    return shared

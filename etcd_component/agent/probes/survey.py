@@ -5,7 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.probes import network, runner
+from etcd_component.agent.probes import (
+    clock,
+    data_disk,
+    ending,
+    etcd_process,
+    flushes,
+    network,
+    runner,
+)
 from etcd_component.agent.probes.target import Target
 from etcd_component.shared.diagnosis.cause import before_symptom
 from etcd_component.shared.diagnosis.causes import diagnose
@@ -22,15 +30,26 @@ SECONDS = 8.0
 """The limit of each probe. One that waits gives up after 5 s, which leaves time on a busy node."""
 
 PROBES: dict[str, Callable[[Target], Any]] = {
+    "clock": clock.look,
     "network": network.look,
+    "disks": data_disk.space,
+    "data_disk": data_disk.look,
+    "trial_write": data_disk.trial_write,
+    "flushes": flushes.look,
+    "process": etcd_process.look,
+    "ending": ending.look,
 }
 """By the field of `Readings` that takes the result."""
 
 
+def aimed_at(target: Target) -> dict[str, Callable[[], Any]]:
+    """All probes, for `runner.gather`."""
+    return {name: partial(probe, target) for name, probe in PROBES.items()}
+
+
 def take(target: Target) -> Readings:
     """Run all probes."""
-    probes = {name: partial(probe, target) for name, probe in PROBES.items()}
-    results, unknown = runner.gather(probes, SECONDS)
+    results, unknown = runner.gather(aimed_at(target), SECONDS)
     return Readings(unknown=unknown, **results)
 
 

@@ -28,6 +28,8 @@ class Target:
     peers: tuple[Peer, ...]
     """The other members: as the update declares them, or else as the node last recorded them."""
     is_preflight: bool = False
+    is_member: bool = True
+    """False in the preflight of a new member: an etcd that runs here is not the one in question."""
 
     @classmethod
     def find(cls, paths: Paths, peers: str = "") -> Target | None:

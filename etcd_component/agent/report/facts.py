@@ -21,7 +21,6 @@ from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.member import (
     boot,
     config_file,
-    crash,
     data_directory,
     divergence,
     hidden_data,
@@ -30,110 +29,163 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers
-from etcd_component.agent.probes import survey
+from etcd_component.agent.probes import crash, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import (
     claim_file,
-    disks,
     install_program,
     node_state,
     required_disks,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import dependents, host, mounts, systemd
+from etcd_component.agent.system import dependents, detached, host, mounts, systemd
+from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import print_json
+from etcd_component.shared.io.output import print_json, rendered
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import DataOptions
+    from etcd_component.agent.runtime.options import FactsOptions
+
+    _Parts = dict[str, Callable[[], dict[str, Any]]]
+    """By name, functions that return some fields of `Facts`."""
 
 
-def run(run: Run[DataOptions]) -> None:
+_MOUNT_SECONDS = 4.0
+_BRIEF_SECONDS = 2.0
+"""For the probes of a preview, which gives a node four seconds in all."""
+
+
+def run(run: Run[FactsOptions]) -> None:
     """Print the document."""
-    print_json(collect(run.paths, run.options.data))
+    options = run.options
+    print_json(detached.call(lambda: collect(run.paths, options.data, is_brief=options.brief)))
 
 
-def collect(paths: Paths, data: str) -> dict[str, Any]:
-    """The document. `data` is the data directory, used if the machine has no configuration."""
+def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any]:
+    """The document. `data` is the data directory, used if the machine has no configuration.
+
+    All that asks a program, a member or the data disk is a part with a time limit. The fields of a
+    part that is late or fails keep their defaults, and `readings.unknown` names it.
+    """
     held, program = claim_file.held(paths), install_program.installed_sha256()
     facts = Facts(held.owner, program, NO_CONFIGURATION, instance=held.name)
     data = required_disks.recorded_data(paths) or data
-    if missing := required_disks.missing(paths, data, mounts.BRIEF):
-        facts = replace(facts, missing_mount=missing.point, unmounted=(missing,))
-        if missing.is_automount:
-            return {"schema": SCHEMA, **asdict(facts)}
-    instance = Instance.find(paths)
-    if instance or data:
-        directory = instance.data if instance else Path(data)
-        facts = replace(
-            facts,
-            data=data_directory.state(directory),
-            hidden_data=tuple(hidden_data.look(directory)),
-            file_system=host.file_system_type(directory),
-        )
-    if instance is None:
+    parts: _Parts = {"mounts": lambda: _missing_disk(paths, data)}
+    # This goes first, because each use of a missing automount blocks.
+    if early := runner.gather(parts, _MOUNT_SECONDS)[0]:
+        facts, parts = replace(facts, **early["mounts"]), {}
+    if facts.missing_disk and facts.missing_disk.is_automount:
         return {"schema": SCHEMA, **asdict(facts)}
-    facts = _with_instance(facts, instance, node_state.read(paths))
+    probes = {}
     if target := Target.find(paths):
-        facts = replace(facts, readings=survey.take(target))
-    return {"schema": SCHEMA, **asdict(facts), "members": _members(instance)}
+        state = node_state.read(paths)
+        facts, probes = _with_files(facts, paths, state), survey.aimed_at(target)
+        parts.update(_parts(target, state))
+    elif data:
+        parts["data"] = lambda: _directory(Path(data))
+    if is_brief:
+        probes.pop("flushes", None)
+    shorter = dict.fromkeys(probes, _BRIEF_SECONDS) if is_brief else {}
+    results, unknown = runner.gather({**probes, **parts}, survey.SECONDS, shorter)
+    fields = {key: value for name in parts for key, value in results.pop(name, {}).items()}
+    members, disks = fields.pop("members", []), results.pop("disks", ())
+    facts = replace(facts, **fields, disks=disks, readings=Readings(unknown, **results))
+    return {"schema": SCHEMA, **asdict(facts), "members": members}
 
 
-def _with_instance(facts: Facts, instance: Instance, state: NodeState) -> Facts:
-    paths, unit = instance.paths, systemd.show(instance.paths.unit)
-    last, log = crash.look(instance, unit), divergence.log_if_failing(instance, state, unit)
-    adopted = state.adoption
-    units = sorted({paths.unit, adopted.unit if adopted else ""} - {""})
+def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
-        reported=software.reported_version(paths.current / "bin" / "etcd"),
-        exporter=exporter.units_in_use(paths),
-        stage=state.stage(holds_member=instance.holds_member),
+        # The data counts as lost only once its disk has said so.
+        stage=state.stage(holds_member=state.has_joined),
         under_way=tuple(sorted(operation.value for operation in state.under_way)),
         rejoin=state.rejoin_done,
-        backups=report.facts(paths),
-        has_unreadable_backup_settings=report.has_unreadable_settings(paths),
-        defrag=defrag_report.facts(paths),
-        cluster_id=wal.cluster_id(instance.data),
         restored=state.restore_done,
         is_stopped_for_restore=state.is_stopped_for_restore,
-        is_fenced=record.fenced(instance, state) is not None,
-        has_boot_drop_in=boot.is_intact(paths),
-        runs_the_fence=fence.is_running(paths),
-        committed=log.committed,
-        terms=log.terms,
-        writes_only_here=divergence.look(instance, unit, log),
-        disks=disks.of_instance(instance),
-        unit=unit.active,
-        dependents=tuple(each for name in units for each in dependents.of(name)),
-        is_enabled=unit.enabled,
-        is_loaded=not unit.needs_reload,
-        drop_ins=leftovers.foreign_drop_ins(paths, unit.drop_ins),
-        adoption=adopted.stage if adopted else "",
-        harmful_changes=tuple(adoption.harmful_changes(paths, state)),
-        harmless_changes=tuple(adoption.harmless_changes(paths, state)),
-        runs_the_files=start.is_up_to_date(paths, state),
-        crash=last.text,
-        crash_kind=last.kind,
+        adoption=state.adoption.stage if state.adoption else "",
         configuration=without_membership(files.read_text(paths.configuration)),
         settings=files.read_text(paths.settings),
-        is_composed=config_file.is_composed(paths, state),
         unit_file=files.read_text(paths.unit_file),
         ca=files.sha256_of(paths.pki / "ca.crt"),
         certificate=files.sha256_of(paths.pki / "server.crt"),
         revoked=base64.b64encode(files.read_bytes(paths.pki / "revoked.crl")).decode(),
-        outdated_pigsty_paths=pigsty_paths.outdated(paths),
-        left_behind=tuple(
-            FormerMember(old.name, old.client_url, old.id)
-            for old in record.left_behind(instance, state)
-        ),
     )
+
+
+def _parts(target: Target, state: NodeState) -> _Parts:
+    """`status/unknown_findings.py` knows which findings need which of these."""
+    paths = target.paths
+    units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
+    # All parts must see the unit in the same state.
+    unit = runner.once(lambda: systemd.known(paths.unit))
+    instance = runner.once(lambda: Instance.load(paths))
+    log = runner.once(lambda: divergence.log_if_failing(instance(), state, unit()))
+    last = runner.once(lambda: crash.look(instance(), unit()))
+    return {
+        "unit": lambda: {
+            "unit": unit().active,
+            "is_enabled": unit().enabled,
+            "is_loaded": not unit().needs_reload,
+            "drop_ins": leftovers.foreign_drop_ins(paths, unit().drop_ins),
+        },
+        "data": lambda: {**_directory(target.data), **_identity(instance(), state)},
+        "journal": lambda: {"crash": rendered(last().text), "crash_kind": last().kind},
+        "log": lambda: {"committed": log().committed, "terms": log().terms},
+        "divergence": lambda: {"writes_only_here": divergence.look(instance(), unit(), log())},
+        "members": lambda: {"members": _members(target)},
+        "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
+        "files": lambda: {
+            "has_boot_drop_in": boot.is_intact(paths),
+            "runs_the_files": start.is_up_to_date(paths, state),
+            "is_composed": config_file.is_composed(paths, state),
+            "outdated_pigsty_paths": pigsty_paths.outdated(paths),
+        },
+        "exporter": lambda: {"exporter": exporter.units_in_use(paths)},
+        "backups": lambda: {
+            "backups": report.facts(paths),
+            "has_unreadable_backup_settings": report.has_unreadable_settings(paths),
+        },
+        "defrag": lambda: {"defrag": defrag_report.facts(paths)},
+        "fence": lambda: {"runs_the_fence": fence.is_running(paths)},
+        "dependents": lambda: {
+            "dependents": tuple(each for name in units for each in dependents.of(name))
+        },
+        "adoption": lambda: {
+            "harmful_changes": tuple(adoption.harmful_changes(paths, state)),
+            "harmless_changes": tuple(adoption.harmless_changes(paths, state)),
+        },
+    }
+
+
+def _missing_disk(paths: Paths, data: str) -> dict[str, Any]:
+    missing = required_disks.missing(paths, data, mounts.BRIEF)
+    return {"missing_mount": missing.point, "unmounted": (missing,)} if missing else {}
+
+
+def _directory(data: Path) -> dict[str, Any]:
+    return {
+        "data": data_directory.state(data),
+        "hidden_data": tuple(hidden_data.look(data)),
+        "file_system": host.file_system_type(data),
+    }
+
+
+def _identity(instance: Instance, state: NodeState) -> dict[str, Any]:
+    former = record.left_behind(instance, state)
+    return {
+        "stage": state.stage(holds_member=instance.holds_member),
+        "cluster_id": wal.cluster_id(instance.data),
+        "is_fenced": record.fenced(instance, state) is not None,
+        "left_behind": tuple(FormerMember(old.name, old.client_url, old.id) for old in former),
+    }
 
 
 def without_membership(configuration: str) -> str:
@@ -143,9 +195,9 @@ def without_membership(configuration: str) -> str:
     )
 
 
-def _members(instance: Instance) -> list[dict[str, Any]]:
+def _members(target: Target) -> list[dict[str, Any]]:
     """The member list from its own peer port, in etcd's format; empty if it does not answer."""
-    members = Client(instance.paths.pki, SHORT).members_or_none(instance.peer_url)
+    members = Client(target.paths.pki, SHORT).members_or_none(target.peer_url)
     return [
         {
             "ID": str(member.id),

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
+from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit, Remedy
@@ -14,17 +16,18 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import crash, divergence, hidden_data, readiness
-from etcd_component.agent.probes import survey
+from etcd_component.agent.member import divergence, hidden_data, readiness
+from etcd_component.agent.probes import crash, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, describe
 from etcd_component.agent.runtime import claim_file, disks, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import mounts, systemd
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import say, use_terms
+from etcd_component.shared.io.output import refuse, say, use_terms
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths, clusters
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
@@ -32,10 +35,18 @@ from etcd_component.shared.members.lifecycle import JOINED
 from etcd_component.shared.observation.member import ObservedMember
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.system.systemd import UnitState
     from etcd_component.etcd_api.members import Member
+
+    _Put = Callable[[str], None]
+    """Takes a line of the report."""
+
+_SECONDS = 20.0
+"""The limit of each part: enough to wait for this member, and then for its peers."""
 
 
 def run(run: Run) -> None:
@@ -68,84 +79,132 @@ def _describe(paths: Paths) -> bool:
         say(f"instance    {claimed.name} of cluster {paths.cluster}, data in {claimed.data}")
         say("files       are missing; `pulumi up` creates them")
         return False
-    instance, client = Instance.load(paths), Client(paths.pki)
-    unit, state = systemd.show(paths.unit), node_state.read(paths)
-    say(f"instance    {instance.name} of cluster {paths.cluster}, data in {instance.data}")
-    has_cause = _describe_causes(paths)
-    say(f"unit        {describe.unit(paths, unit)}")
-    say(f"version     {describe.version(instance, client)}")
-    say(f"files       {describe.file_state(paths, state, unit)}")
-    say(Text("certificate {certificate}", certificate=describe.certificate(paths, time.time())))
+    target = Target.find(paths)
+    if target is None:
+        refuse(f"the instance of cluster {paths.cluster} was removed just now")
+    say(f"instance    {target.name} of cluster {paths.cluster}, data in {target.data}")
+    state, unit = node_state.read(paths), runner.once(lambda: systemd.known(paths.unit))
+    instance = runner.once(lambda: Instance.load(paths))
+    return _print_parts(
+        {
+            "probes": lambda put: _describe_causes(put, target),
+            "unit": lambda put: _describe_unit(put, paths, unit()),
+            "files": lambda put: _describe_files(put, instance(), state, unit),
+            "disk": lambda put: _describe_disks(put, instance(), unit),
+            "services": lambda put: _describe_services(put, paths, state),
+            "membership": lambda put: _describe_membership(put, instance(), state, unit()),
+            "members": lambda put: _describe_members(put, instance(), Client(paths.pki)),
+        }
+    )
+
+
+def _print_parts(parts: Mapping[str, Callable[[_Put], bool]]) -> bool:
+    """Print the lines of all parts, also if one hangs. Returns whether all report health."""
+    lines: dict[str, list[str]] = {name: [] for name in parts}
+    running = {name: partial(part, lines[name].append) for name, part in parts.items()}
+    results, unknown = runner.gather(running, _SECONDS)
+    for each in unknown:
+        lines[each.probe].append(f"{each.probe:11} unknown: {each.reason}")
+    for line in chain.from_iterable(lines.values()):
+        say(line)
+    return not unknown and all(results.values())
+
+
+def _describe_causes(put: _Put, target: Target) -> bool:
+    readings = survey.take(target)
+    causes = diagnose({target.name: readings})
+    for cause in causes:
+        label = "note" if cause.is_note else "cause"
+        put(f"{label:12}" + cause.line + "; " + cause.remedy)
+    for each in readings.unknown:
+        put(f"probes      {each.probe} is unknown: {each.reason}")
+    if readings.ending.kind:
+        put(f"last end    {readings.ending}")
+    return all(cause.is_note for cause in causes)
+
+
+def _describe_unit(put: _Put, paths: Paths, unit: UnitState) -> bool:
+    put(f"unit        {describe.unit(paths, unit)}")
+    return unit.is_active
+
+
+def _describe_files(
+    put: _Put, instance: Instance, state: NodeState, unit: Callable[[], UnitState]
+) -> bool:
+    put(f"version     {describe.version(instance, Client(instance.paths.pki))}")
+    put(f"files       {describe.file_state(instance.paths, state, unit())}")
+    put("certificate " + describe.certificate(instance.paths, time.time()))
+    return True
+
+
+def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]) -> bool:
     for disk in disks.of_instance(instance):
-        say(f"disk        {disk}")
-    missing = required_disks.missing(paths)
+        put(f"disk        {disk}")
+    missing = required_disks.missing(instance.paths, seconds=mounts.BRIEF)
     # For a member that is down, the line about its crash names the disk.
-    if missing and unit.is_active:
-        say("disk        " + str(missing))
+    if missing and unit().is_active:
+        put("disk        " + str(missing))
     for hidden in hidden_data.look(instance.data):
-        say(f"disk        {hidden.mount} hides another {hidden.directory}; see docs/disks.md")
+        put(f"disk        {hidden.mount} hides another {hidden.directory}; see docs/disks.md")
+    return not missing
+
+
+def _describe_services(put: _Put, paths: Paths, state: NodeState) -> bool:
     for line in report.lines(paths, time.time()):
-        say(f"backups     {line}")
+        put(f"backups     {line}")
     for line in defrag_report.lines(paths, time.time()):
-        say(f"defrag      {line}")
+        put(f"defrag      {line}")
     for line in adoption.lines(paths, state):
-        say(f"adoption    {line}")
-    stage = peers.stage_in_cluster(instance, state, client, unit)
-    say(f"membership  {describe.stage(instance, stage)}")
+        put(f"adoption    {line}")
+    return True
+
+
+def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: UnitState) -> bool:
+    stage = peers.stage_in_cluster(instance, state, Client(instance.paths.pki), unit)
+    put(f"membership  {describe.stage(instance, stage)}")
     last = crash.look(instance, unit)
-    if last:
-        say("crash       " + str(last))
+    # A full disk is among the causes.
+    if last and not last.is_disk_full:
+        put("crash       " + str(last))
     rejoin = Remedy(
         "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
     )
     if replaced := record.fenced(instance, state):
-        say(f"fenced      {replaced}")
-        say(
+        put(f"fenced      {replaced}")
+        put(
             Text(
                 "to do       to let it join the restored cluster, delete {etcd_lost}, {rejoin}",
                 rejoin=rejoin,
             )
         )
     elif state.is_stopped_for_restore:
-        say("to do       a restore has stopped it and is not finished; run `pulumi up`")
+        put("to do       a restore has stopped it and is not finished; run `pulumi up`")
     elif evidence := divergence.look(instance, unit):
-        say(f"data        {PROBLEM} ({evidence})")
-        say(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))
+        put(f"data        {PROBLEM} ({evidence})")
+        put(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
-        say(Text("to do       {fix}", fix=fix))
-    serves = _describe_members(instance, client)
-    return serves and unit.is_active and stage == JOINED and not missing and not has_cause
+        put(Text("to do       {fix}", fix=fix))
+    return stage == JOINED
 
 
-def _describe_causes(paths: Paths) -> bool:
-    """Print what the probes show. Returns whether that is a problem."""
-    target = Target.find(paths)
-    causes = survey.causes(target) if target else []
-    for cause in causes:
-        say(
-            ("note        " if cause.is_note else "cause       ") + cause.line + "; " + cause.remedy
-        )
-    return any(not cause.is_note for cause in causes)
-
-
-def _describe_members(instance: Instance, client: Client) -> bool:
-    """Print the state of the members. Returns whether they have a quorum and a leader."""
+def _describe_members(put: _Put, instance: Instance, client: Client) -> bool:
+    """Describe the members. Returns whether they have a quorum and a leader."""
     if fault := client.fault():
-        say(f"members     unknown: {fault}")
+        put(f"members     unknown: {fault}")
         return False
     try:
         members = sorted(client.members(instance.peer_url), key=lambda member: member.label)
     except ApiError as error:
-        say("members     this one does not answer: " + str(error))
+        put("members     this one does not answer: " + str(error))
         for line in readiness.describe_peers(client, record.peers(instance)):
-            say(line)
+            put(line)
         return False
     seen = for_each(lambda member: _look(client, member), members)
-    say("members   ID               role    state")
+    put("members   ID               role    state")
     for member, state in zip(members, seen):
-        say(row(state, is_own=member.is_at(instance.peer_urls)))
+        put(row(state, is_own=member.is_at(instance.peer_urls)))
     follows = client.has_leader(instance.client_url)
-    say(f"quorum      {summary(seen, follows=follows)}")
+    put(f"quorum      {summary(seen, follows=follows)}")
     voters = [state for state in seen if state.is_voter]
     return follows and sum(not voter.error for voter in voters) >= quorum(len(voters))
 

@@ -84,11 +84,12 @@ def look(
     return Disk(
         mount.point if mount else str(there),
         host.size_bytes(there),
-        host.free_mib(there) * MIB + soon_free if host.has_inodes(there) else 0,
+        host.free_mib(there) * MIB + soon_free,
         members_on(directory),
         tuple(use for use in _uses(directory) if use.size),
         _local_backups(instance, directory, settings) if settings else None,
         str(instance.data) if _device(instance.real) == device else "",
+        not host.has_inodes(there),
     )
 
 

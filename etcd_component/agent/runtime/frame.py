@@ -8,6 +8,7 @@ import os
 import signal
 import sys
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple
 
 from etcd_component.agent.runtime.options import NodeOptions, Options
@@ -16,7 +17,7 @@ from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.diagnosis.symptom import Symptom
-from etcd_component.shared.io import output
+from etcd_component.shared.io import output, write_errors
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.machine.paths import Paths
@@ -25,7 +26,6 @@ from etcd_component.shared.protocol.result import Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
 
     from typing_extensions import TypeVar
 
@@ -178,9 +178,11 @@ def main(program: Program, argv: Sequence[str]) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
     except OSError as error:
+        path = Path(str(error.filename)) if error.filename else None
+        advice = write_errors.advice(path, error.errno)
         where = f" ({error.filename})" if error.filename else ""
         text = f"failed while {output.being_done()}: {error.strerror or error}{where}"
-        return _fail(program, _with_cause(run, text) or f"{text}. Fix that and run this again")
+        return _fail(program, _with_cause(run, text) or f"{text}. {advice} and run this again")
     return 0
 
 

@@ -66,6 +66,12 @@ class DataOptions(NodeOptions):
     data: Annotated[str, "the data directory"] = ""
 
 
+class FactsOptions(DataOptions):
+    """The options of `facts`."""
+
+    brief: Annotated[bool, "do not time etcd's flushes, and do not wait for slow probes"] = False
+
+
 class RemovableOptions(NodeOptions):
     """Commands that can undo themselves."""
 

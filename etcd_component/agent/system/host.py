@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import systemd
-from etcd_component.shared.io import files
+from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.values.parsing import as_number, captured
 
@@ -47,11 +47,21 @@ def require_space(
 
     `purpose` begins the message, such as "a backup"; `outcome` says what became of the change.
     """
+    require_inodes(purpose, directory, outcome)
     needed, free = (size + spare) >> 20, free_mib(directory)
     if free < needed:
         refuse(
             f"{purpose} needs {needed} MiB in {directory}, where {free} are free{outcome}. Free"
             " that much"
+        )
+
+
+def require_inodes(purpose: str, directory: Path, outcome: str = "") -> None:
+    """The same for inodes alone."""
+    if not has_inodes(directory):
+        refuse(
+            f"{purpose} needs new files in {directory}, whose disk is out of inodes{outcome}."
+            " Delete files there (`df -i` shows it)"
         )
 
 
@@ -64,12 +74,8 @@ def free_mib(path: Path) -> int:
 
 
 def has_inodes(path: Path) -> bool:
-    """Whether the file system has an inode for one more file, or no limit; true if unknown."""
-    try:
-        status = os.statvfs(path)
-    except OSError:
-        return True
-    return status.f_favail > 0 or not status.f_files
+    """Whether the file system has inodes for more files, or no limit; true if unknown."""
+    return not write_errors.lacks_inodes(path)
 
 
 def available_memory_mib() -> int:
@@ -172,9 +178,10 @@ def mounts(process: str = "self") -> list[Mount]:
     ]
 
 
-def mount_of(path: Path) -> Mount | None:
-    """The mount that contains an absolute path without links."""
-    covering = [mount for mount in mounts() if is_below(str(path), mount.point)]
+def mount_of(path: Path, process: str = "") -> Mount | None:
+    """The mount that contains an absolute path without links, here or for another process."""
+    seen = mounts(process) if process else mounts()
+    covering = [mount for mount in seen if is_below(str(path), mount.point)]
     # Of several mounts at the same point, the last one hides the others.
     return max(reversed(covering), key=lambda mount: len(mount.point), default=None)
 

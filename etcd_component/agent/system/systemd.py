@@ -218,6 +218,14 @@ def journal(unit: str, lines: int, *, this_boot: bool = False) -> str:
     return run("journalctl", "-u", unit, *boot, f"-n{lines}", "-o", "cat", "-a", "--no-pager").out
 
 
+def events(unit: str) -> list[tuple[float, str]]:
+    """The last messages of systemd itself about a unit in this boot, with their monotonic times."""
+    options = ("-b", "-n40", "-o", "short-monotonic", "--no-pager")
+    text = run("journalctl", *options, "_PID=1", f"UNIT={unit}").out
+    found = re.findall(r"(?m)^\[ *(\d+\.\d+)\] .*?\[1\]: (.*)$", text)
+    return [(float(when), message) for when, message in found]
+
+
 def journal_tail(unit: str) -> str:
     """The end of a unit's journal for error messages: at most 8 lines of 300 characters.
 

@@ -39,6 +39,13 @@ class Cause:
         return self.member + ": " + self.problem if self.member else self.problem
 
 
+def of_member(
+    key: str, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
+) -> Cause:
+    """A cause on one machine, which explains the symptoms of its member."""
+    return Cause(key, problem, remedy, name, (name,), trouble)
+
+
 def before_symptom(causes: Sequence[Cause], symptom: str) -> str:
     """The message of a failed step: the causes, what has failed, and the fix for the causes."""
     return Text(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.diagnosis import network
+from etcd_component.shared.diagnosis import clocks, disks, network, processes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -12,7 +12,26 @@ if TYPE_CHECKING:
     from etcd_component.shared.diagnosis.cause import Cause
     from etcd_component.shared.diagnosis.readings import Readings
 
-RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (network.rule,)
+
+def _each(
+    rule: Callable[[str, Readings], Iterable[Cause]],
+) -> Callable[[Mapping[str, Readings]], Iterable[Cause]]:
+    """Apply a rule about one machine to all."""
+    return lambda nodes: (cause for name, seen in nodes.items() for cause in rule(name, seen))
+
+
+RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (
+    _each(disks.broken),
+    _each(disks.full),
+    _each(disks.slow),
+    _each(disks.tried),
+    _each(processes.suspended),
+    _each(processes.out_of_files),
+    _each(processes.out_of_memory),
+    _each(processes.ended),
+    clocks.skewed,
+    network.rule,
+)
 """A cause stands before those that may follow from it."""
 
 

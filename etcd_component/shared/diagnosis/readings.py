@@ -5,6 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from etcd_component.shared.diagnosis.links import Network
+from etcd_component.shared.diagnosis.machine_readings import (
+    Clock,
+    DataDisk,
+    Ending,
+    Flushes,
+    Process,
+    TrialWrite,
+)
+from etcd_component.shared.space.disk import Disk
 
 
 @dataclass(frozen=True)
@@ -26,3 +35,10 @@ class Readings:
 
     unknown: tuple[Unknown, ...] = ()
     network: Network = field(default_factory=Network)
+    disks: tuple[Disk, ...] = ()
+    data_disk: DataDisk = field(default_factory=DataDisk)
+    trial_write: TrialWrite = field(default_factory=TrialWrite)
+    flushes: Flushes = field(default_factory=Flushes)
+    process: Process = field(default_factory=Process)
+    ending: Ending = field(default_factory=Ending)
+    clock: Clock = field(default_factory=Clock)

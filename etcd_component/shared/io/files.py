@@ -18,6 +18,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
+from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
@@ -105,8 +106,8 @@ def atomic_write(
         with contextlib.suppress(OSError):
             new.unlink()
         raise Refusal(
-            f"{path} cannot be written ({error.strerror}); its previous content was kept. Free"
-            " space there (`df` shows it) and run this again"
+            f"{path} cannot be written ({error.strerror}); its previous content was kept."
+            f" {write_errors.advice(path, error.errno)} and run this again"
         ) from None
 
 

@@ -1,6 +1,6 @@
 """The document that `etcd-node facts` prints and `status` reads."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis.readings import Readings
@@ -96,7 +96,7 @@ class Facts:
     """The mount point of a disk that the instance needs, and that is not mounted."""
     file_system: str = ""
     unit: str = ""
-    """The ActiveState of its systemd unit."""
+    """The ActiveState of its systemd unit; empty if unknown."""
     is_enabled: bool = True
     is_loaded: bool = True
     drop_ins: tuple[str, ...] = ()
@@ -169,6 +169,12 @@ class Facts:
         return Missing(self.missing_mount) if self.missing_mount else None
 
     @property
+    def all_readings(self) -> Readings:
+        """With the two readings that released documents have at their top level."""
+        process = replace(self.readings.process, state=self.unit)
+        return replace(self.readings, disks=self.disks, process=process)
+
+    @property
     def has_full_disk(self) -> bool:
         """Whether the disk of its data is full."""
-        return any(disk.is_full(is_running=self.unit == "active") for disk in self.disks)
+        return any(disk.is_full(is_running=self.unit in {"active", ""}) for disk in self.disks)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy, by_hand
 from etcd_component.shared.backups.backup import VERIFIED_KEPT, Keep
+from etcd_component.shared.io.write_errors import free_inodes
 from etcd_component.shared.values.sizes import MIB, described_size
 
 WAL_FILE = 64 * MIB
@@ -75,20 +76,27 @@ class Disk:
     mount: str
     size: int
     free: int
-    """For users without privileges, such as etcd; 0 also if no inode is left."""
+    """For users without privileges, such as etcd."""
     members: tuple[Footprint, ...] = ()
     """Of all clusters with data on it."""
     uses: tuple[Use, ...] = ()
     backups: LocalBackups | None = None
     data: str = ""
     """The instance's data directory; empty if that is on another disk."""
+    lacks_inodes: bool = False
+
+    @property
+    def lack(self) -> str:
+        """What a disk is that takes no more files."""
+        return "out of inodes" if self.lacks_inodes else "full"
 
     def is_full(self, *, is_running: bool) -> bool:
         """Whether the instance's data is here, and its etcd cannot begin the next file of its log.
 
         An etcd that stops may give back the file that it has allocated, and needs it again.
         """
-        return bool(self.data) and self.free < (WAL_FILE if is_running else 2 * WAL_FILE)
+        needed = WAL_FILE if is_running else 2 * WAL_FILE
+        return bool(self.data) and (self.lacks_inodes or self.free < needed)
 
     @property
     def comfortable(self) -> int:
@@ -108,7 +116,8 @@ class Disk:
     @property
     def backup_room(self) -> int:
         """How much this cluster's backups may take, including those that are stored."""
-        return max(self.free + (self.backups.stored if self.backups else 0) - self.reserve, 0)
+        usable = 0 if self.lacks_inodes else self.free
+        return max(usable + (self.backups.stored if self.backups else 0) - self.reserve, 0)
 
     @property
     def _growth(self) -> int:
@@ -116,6 +125,7 @@ class Disk:
 
     def __str__(self) -> str:
         space = f"{described_size(self.free)} of {described_size(self.size)} free"
+        space += ", no inodes" if self.lacks_inodes else ""
         uses = sorted(self.uses, key=lambda use: -use.size)
         ours = ", ".join(f"{use.kind} in {use.path}: {described_size(use.size)}" for use in uses)
         return f"{self.mount} ({space}{'; ' if ours else ''}{ours})"
@@ -143,15 +153,17 @@ def fitting(keep: Keep, count: int) -> Keep | None:
 def free_space(disk: Disk, instance: str = "") -> Remedy:
     """The remedy for a data disk that is full or nearly full."""
     missing = -(-(disk.comfortable - disk.free) // MIB)
-    return Remedy(
-        "{free}, but delete nothing in {data}/member",
-        free=Manual(Action.FREE_DISK, f"free at least {missing} MiB there", instance),
-        data=disk.data,
-    )
+    steps = [free_inodes(disk.mount)] if disk.lacks_inodes else []
+    if missing > 0 or not steps:
+        steps.append(f"free at least {missing} MiB on the disk {disk.mount}")
+    words = f"{' and '.join(steps)}, but delete nothing in {disk.data}/member"
+    return by_hand(Action.FREE_DISK, words, instance)
 
 
 def make_room_for_backups(disk: Disk, instance: str = "") -> Remedy:
     """The remedy for backups that do not fit. It names a retention only if that one does."""
+    if disk.lacks_inodes:
+        return by_hand(Action.FREE_DISK, free_inodes(disk.mount), instance)
     backups = disk.backups
     keep = None
     if backups and backups.is_pruned and backups.each:

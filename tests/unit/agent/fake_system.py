@@ -23,7 +23,7 @@ from etcd_component import agent, shared
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.member import software
 from etcd_component.agent.monitor import package
-from etcd_component.agent.preflight import disk, file_access, leftovers
+from etcd_component.agent.preflight import file_access, leftovers
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host, locking, mounts, privileges, process, tcp
@@ -177,7 +177,6 @@ def system(machine, monkeypatch):
         (tcp, "source_for", lambda _: "10.0.0.1"),
         (socket, "getaddrinfo", partial(socket.getaddrinfo, flags=socket.AI_NUMERICHOST)),
         (tcp, "handshake", lambda *_: tcp.Handshake("refused", 1.0)),
-        (disk, "synchronous_write", lambda _: 1.0),
         (os, "fsync", lambda _: None),
     ):
         monkeypatch.setattr(owner, name, value)

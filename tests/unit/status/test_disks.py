@@ -44,8 +44,8 @@ def test_a_full_disk_is_named_and_the_only_advice_is_to_free_it(count, full):
     assert keys(report) == [(f"etcd-{seq}", "disk-full") for seq in full]
     assert report.findings[0].message == (
         "its data disk is full, so etcd cannot run: / (0 B of 8.0 GiB free; backups in"
-        " /var/backups/etcd: 1.0 GiB); free at least 820 MiB there, but delete nothing in"
-        " /data/etcd/member; systemd then starts etcd again, with its data"
+        " /var/backups/etcd: 1.0 GiB); free at least 820 MiB on the disk /, but delete"
+        " nothing in /data/etcd/member; systemd then starts etcd again, with its data"
     )
     assert [step.action for step in report.findings[0].steps] == [Action.FREE_DISK]
 
@@ -93,5 +93,5 @@ def test_a_lower_retention_is_advised_while_backups_fill_the_disks_of_all_member
         observation = with_facts(observation, seq, disks=(full,), **LAST_WORDS)
     findings = analyze(observation).findings
     assert {finding.key for finding in findings} == {"disk-full", "backup-space"}
-    edit, up = findings[1].steps
+    edit, up = findings[-1].steps
     assert (edit.parameter, up) == ("etcd_backup", UP)

@@ -230,7 +230,7 @@ def test_the_data_directory_is_an_argument_of_the_inspection(
     assert isinstance(inspected, Facts)
     (command,) = commands
     assert command.startswith("sudo -n sh -c ")
-    assert command.endswith(" facts --cluster etcd --data /data/etcd")
+    assert command.endswith(" facts --cluster etcd --data /data/etcd --brief")
 
 
 def test_a_running_member_has_no_finding_about_a_crash() -> None:

@@ -15,7 +15,8 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.member import crash, start
+from etcd_component.agent.member import start
+from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import frame, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions

@@ -16,6 +16,7 @@ from etcd_component.agent.decide.claiming import Held, Use
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
+    diagnosis,
     disk,
     file_access,
     leftovers,
@@ -24,6 +25,7 @@ from etcd_component.agent.preflight import (
     ownership,
 )
 from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.probes import data_disk, survey
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, privileges, tcp
@@ -422,7 +424,6 @@ def test_low_disk_space_is_reported(
 ) -> None:
     set_joined(has_joined)
     monkeypatch.setattr(host, "free_mib", lambda _: free)
-    monkeypatch.setattr(disk, "synchronous_write", lambda _: 10.0)
     result = problems(disk.room(subject(tmp_path)))
     assert [
         problem[: len(text)] for problem, text in zip(result, expected, strict=True)
@@ -432,15 +433,21 @@ def test_low_disk_space_is_reported(
 def test_slow_disk_is_a_remark_and_read_only_disk_a_problem(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(host, "free_mib", lambda _: 9000)
-    monkeypatch.setattr(disk, "synchronous_write", lambda _: 10.1)
-    (slow,) = problems(disk.room(subject(tmp_path)))
+    survey.PROBES["trial_write"], real = data_disk.trial_write, data_disk.synchronous_write
+    monkeypatch.setattr(data_disk, "synchronous_write", lambda _: 10.0)
+    assert problems(diagnosis.causes(subject(tmp_path))) == []
+    monkeypatch.setattr(data_disk, "synchronous_write", lambda _: 10.1)
+    (slow,) = problems(diagnosis.causes(subject(tmp_path)))
     assert slow.startswith(f"(the disk under {tmp_path} needs 10.1 ms for a synchronous write")
-    monkeypatch.undo()
-    assert disk.synchronous_write(tmp_path) > 0
+    monkeypatch.setattr(data_disk, "synchronous_write", real)
+    assert real(tmp_path) > 0
     assert list(tmp_path.iterdir()) == []
     monkeypatch.setattr(tempfile, "mkdtemp", lambda **_: open("/missing/x"))  # noqa: PTH123, SIM115
-    assert problems(disk.room(subject(tmp_path))) == [f"{tmp_path} is not writable"]
+    assert problems(diagnosis.causes(subject(tmp_path))) == [f"{tmp_path} is not writable"]
+    monkeypatch.setattr(host, "has_inodes", lambda _: False)
+    assert problems(diagnosis.causes(subject(tmp_path))) == [
+        f"the disk under {tmp_path} is out of inodes"
+    ]
 
 
 # ---- drop-ins and clock

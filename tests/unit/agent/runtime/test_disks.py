@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.install import final_snapshot
-from etcd_component.agent.member import crash
+from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
@@ -71,9 +71,13 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
     assert str(full).replace(str(machine.root), "") == (
         "does not run: its data disk is full: / (0 B of 1.0 GiB free; kept copies of the data in"
         " /data/member.before-*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
-        " /data/member: 10 MiB); free at least 350 MiB there, but delete nothing in /data/member"
+        " /data/member: 10 MiB); free at least 350 MiB on the disk /, but delete nothing in"
+        " /data/member"
     )
     monkeypatch.setattr(host, "free_mib", lambda _: 128)
     assert crash.look(instance, machine.unit).kind == crash.DATA
     monkeypatch.setattr(host, "has_inodes", lambda _: False)
-    assert crash.look(instance, machine.unit).is_disk_full
+    assert (
+        "out of inodes: / (128 MiB of 1.0 GiB free, no inodes;"
+        in crash.look(instance, machine.unit).text
+    )

@@ -10,7 +10,6 @@ from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.install import configure, final_snapshot
 from etcd_component.agent.member import (
-    crash,
     data_directory,
     data_owner,
     former_unit,
@@ -24,6 +23,7 @@ from etcd_component.agent.monitor import uninstall as monitor_uninstall
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.preflight import disk, ownership
 from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.probes import crash
 from etcd_component.agent.report import facts
 from etcd_component.agent.restore import catalog
 from etcd_component.agent.runtime import disks, frame, markers, node_state

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.member.crash import Crash, last_words, look, read
+from etcd_component.agent.probes.crash import Crash, last_words, look, read
 from etcd_component.agent.system.systemd import UnitState
 
 

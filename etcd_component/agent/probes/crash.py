@@ -96,9 +96,19 @@ def look(instance: Instance, state: UnitState) -> Crash:
     # What etcd logs then often reads like damaged data, and the journal may lack space too.
     disk = disks.of_instance(instance)[0]
     if disk.is_full(is_running=False):
-        text = Text("its data disk is full: {disk}; {fix}", disk=disk, fix=free_space(disk))
+        text = Text(
+            "its data disk is {lack}: {disk}; {fix}",
+            lack=disk.lack,
+            disk=disk,
+            fix=free_space(disk),
+        )
         return Crash(text, is_disk_full=True)
-    return read(systemd.journal(instance.paths.unit, _LINES, this_boot=True))
+    return in_journal(instance.paths.unit)
+
+
+def in_journal(unit: str) -> Crash:
+    """The last error that a unit has logged since the last boot."""
+    return read(systemd.journal(unit, _LINES, this_boot=True))
 
 
 def read(journal: str) -> Crash:

@@ -1,0 +1,16 @@
+"""The probe of the node's clock."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.diagnosis.machine_readings import Clock
+
+if TYPE_CHECKING:
+    from etcd_component.agent.probes.target import Target
+
+
+def look(_target: Target) -> Clock:
+    """The time now."""
+    return Clock(time.time())

@@ -1,0 +1,87 @@
+"""The probes of the data disk: whether it answers, its free space, and a trial of writes."""
+
+from __future__ import annotations
+
+import errno
+import os
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.probes import runner
+from etcd_component.agent.runtime import disks
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import host, mounts
+from etcd_component.shared.diagnosis.machine_readings import DataDisk, TrialWrite
+from etcd_component.shared.io import files
+
+if TYPE_CHECKING:
+    from etcd_component.agent.probes.target import Target
+    from etcd_component.shared.space.disk import Disk
+
+_PATIENCE = 5.0
+_WRITES, _WRITE_BYTES, _WRITE_SECONDS = 20, 2300, 2.0
+_FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
+"""The errors of a failed disk, a lost server and a damaged file system."""
+
+
+def look(target: Target) -> DataDisk:
+    """Whether the disk answers, and how it is mounted. Writes nothing."""
+    seen = DataDisk(str(target.data))
+    errors, unknown = runner.gather({"list": lambda: _listing_error(target.data)}, _PATIENCE)
+    if any(each.timed_out for each in unknown):
+        # An automount blocks too while its disk is missing, which has a finding of its own.
+        mount = host.mount_of(target.data)
+        return seen if mount and mount.kind == "autofs" else replace(seen, silence=_PATIENCE)
+    if errors["list"] or target.is_preflight:
+        return replace(seen, error=errors["list"])
+    # Ask for systemd's view: in the sandbox of a timer, every disk is read-only.
+    mount = host.mount_of(Path(os.path.realpath(target.data)), "1")
+    if mount and mount.options & {"ro", "emergency_ro"}:
+        return replace(seen, read_only=mount.point)
+    return seen
+
+
+def _listing_error(data: Path) -> str:
+    for directory in (data, data / "member/wal", data / "member/snap"):
+        try:
+            # A server is always asked for this, while a listing may come from the cache.
+            os.statvfs(directory)
+            next(directory.iterdir(), None)
+        except OSError as error:  # noqa: PERF203 - three directories
+            if error.errno in _FAULTS:
+                return f"{directory}: {error.strerror}"
+    return ""
+
+
+def space(target: Target) -> tuple[Disk, ...]:
+    """The disks of a configured instance. The preflight asks for more room than etcd needs."""
+    return () if target.is_preflight else disks.of_instance(Instance.load(target.paths))
+
+
+def trial_write(target: Target) -> TrialWrite:
+    """How the disk takes writes like etcd's. Only the preflight writes."""
+    if not target.is_preflight or mounts.missing(target.data):
+        return TrialWrite()  # Without its mount, this would measure the disk below.
+    directory = host.existing_parent(Path(os.path.realpath(target.data)))
+    if not host.has_inodes(directory):
+        return TrialWrite(str(directory), lacks_inodes=True)
+    try:
+        return TrialWrite(str(directory), synchronous_write(directory))
+    except OSError as error:
+        return TrialWrite(str(directory), has_failed=error.errno != errno.ENOSPC)
+
+
+def synchronous_write(directory: Path) -> float:
+    """The duration of a synchronous write in milliseconds. Raises OSError.
+
+    Like etcd, this writes small records and waits for the disk after each one. The directory is
+    left unchanged.
+    """
+    with files.private_file(directory, ".etcd-node.", os.O_DSYNC) as (probe, _):
+        begun, written = time.monotonic(), 0
+        while written < _WRITES and time.monotonic() - begun < _WRITE_SECONDS:
+            os.write(probe, bytes(_WRITE_BYTES))
+            written += 1
+        return (time.monotonic() - begun) / written * 1000

@@ -1,0 +1,76 @@
+"""The probe of why etcd last ended. The journal keeps that after a restart, unlike the unit."""
+
+from __future__ import annotations
+
+import re
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.probes import crash
+from etcd_component.agent.system import systemd
+from etcd_component.shared.diagnosis.machine_readings import (
+    EXITED,
+    OUT_OF_MEMORY,
+    SIGNALLED,
+    STOPPED,
+    Ending,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.agent.probes.target import Target
+
+_SETTLED = 10
+"""Seconds after which a process that is not ready counts as waiting, and no longer as failing."""
+_EXIT = re.compile(r"Main process exited, code=(\w+), status=(\d+)/(\S+)")
+_SUCCESS = re.compile(r": (Deactivated successfully|Succeeded)\.")
+_SYSTEMDS_OWN = 200
+"""From this exit status on, systemd could not start the program, and the name says why."""
+
+
+def look(target: Target) -> Ending:
+    """The last ending of an etcd that is down, or that systemd has restarted by itself."""
+    name = target.paths.unit
+    unit = systemd.known(name) if target.is_member else None
+    if unit is None or (unit.is_active and not unit.restarts):
+        return Ending()
+    ending = read(systemd.events(name), time.monotonic())
+    is_new_process = unit.is_starting and (ending.age >= _SETTLED or not unit.restarts)
+    if unit.is_active or is_new_process:
+        return replace(ending, is_overcome=True) if unit.restarts else Ending()
+    # The errors of an etcd that was stopped since may be cured by now.
+    last_words = "" if unit.active == "inactive" else crash.in_journal(name).text
+    hit_start_limit = ending.hit_start_limit and unit.active == "failed"
+    return replace(ending, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
+
+
+def read(events: Iterable[tuple[float, str]], now: float) -> Ending:
+    """The last ending in systemd's messages about a unit, which come with their times."""
+    ending, is_requested, is_automatic = Ending(), False, False
+    for when, message in events:
+        age = int(now - when)
+        if message.startswith("Starting "):
+            is_requested = is_automatic = False
+            ending = replace(ending, hit_start_limit=False)
+        elif "Scheduled restart job" in message:
+            is_automatic = True
+        elif "Start request repeated too quickly" in message:
+            ending = replace(ending, hit_start_limit=True)
+        elif is_automatic or is_requested:
+            continue  # A restart logs a stop too, and a stop may end with a signal.
+        elif message.startswith(("Stopping ", "Stopped ")):
+            ending, is_requested = Ending(STOPPED, age=age), True
+        elif "result 'oom-kill'" in message:
+            ending = Ending(OUT_OF_MEMORY, age=age)
+        elif exited := _EXIT.search(message):
+            code, number, name = exited.groups()
+            status = f"{number}/{name}" if int(number) >= _SYSTEMDS_OWN else number
+            ending = (
+                Ending(EXITED, status, age) if code == "exited" else Ending(SIGNALLED, name, age)
+            )
+        elif _SUCCESS.search(message):
+            # systemd logs nothing else about these, and does not start etcd again.
+            ending = Ending(EXITED, "0 or on a signal such as TERM", age)
+    return ending

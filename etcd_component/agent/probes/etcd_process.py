@@ -1,0 +1,45 @@
+"""The probe of etcd's process: whether it may run, and how close it is to its limits."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import host, systemd
+from etcd_component.shared.diagnosis.machine_readings import Process
+from etcd_component.shared.io import files
+from etcd_component.shared.values.parsing import as_number, captured
+
+if TYPE_CHECKING:
+    from etcd_component.agent.probes.target import Target
+
+GROUPS = Path("/sys/fs/cgroup")
+
+
+def look(target: Target) -> Process:
+    """What systemd and the kernel say about it. Raises Refusal if systemd does not answer."""
+    if not target.is_member:
+        return Process()
+    unit = systemd.known(target.paths.unit)
+    if not unit.main_pid:
+        return Process(target.paths.unit, unit.active)
+    process = host.PROC / str(unit.main_pid)
+    # A machine with both versions of control groups has the second one in a subdirectory.
+    root = GROUPS / "unified" if (GROUPS / "unified").is_dir() else GROUPS
+    group = root / _field(process / "cgroup", "0::/")
+    limits = (as_number(_field(group / name, "")) for name in ("memory.high", "memory.max"))
+    return Process(
+        target.paths.unit,
+        unit.active,
+        is_suspended=_field(process / "status", "State:") == "T",
+        is_frozen=_field(group / "cgroup.events", "frozen ") == "1",
+        open_files=len(host.open_files(unit.main_pid)),
+        file_limit=as_number(_field(process / "limits", "Max open files")),
+        memory=sum(as_number(_field(group / "memory.stat", key)) for key in ("anon ", "kernel ")),
+        memory_limit=min(filter(None, limits), default=0),
+    )
+
+
+def _field(file: Path, label: str) -> str:
+    """The word after the label that begins a line."""
+    return captured(rf"^{label}[ \t]*(\S+)", files.read_text(file))

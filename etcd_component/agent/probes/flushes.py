@@ -1,0 +1,109 @@
+"""The probe of how long etcd's flushes take now.
+
+etcd's histogram covers its whole life, so only its growth counts. It lacks a flush that has not
+ended, and a starting etcd serves no metrics; so the probe also watches etcd's system calls.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.client import Client, advance_log
+from etcd_component.agent.system import host, systemd
+from etcd_component.etcd_api.members import voter_urls
+from etcd_component.etcd_api.metrics import metric_in
+from etcd_component.shared.diagnosis.disks import SLOW_FLUSH
+from etcd_component.shared.diagnosis.machine_readings import Flushes
+from etcd_component.shared.io import files
+from etcd_component.shared.values.parsing import captured
+
+if TYPE_CHECKING:
+    from etcd_component.agent.probes.target import Target
+
+_HISTOGRAM = "etcd_disk_wal_fsync_duration_seconds"
+_LONGEST, _ENOUGH = 4.5, 2.0
+"""Seconds of watching at most, and those after which slow flushes, or none at all, are certain."""
+_ANSWER, _PAUSE = 1.0, 0.2
+
+
+def look(target: Target) -> Flushes:
+    """Watch until a flush is quick, which on a healthy member is the first one."""
+    unit = systemd.show(target.paths.unit) if target.is_member else None
+    if unit is None or not unit.main_pid:
+        return Flushes()
+    log, calls = _Log(target), _Calls(unit.main_pid)
+    count, seconds, begun = 0, 0.0, time.monotonic()
+    while seconds < _ENOUGH and time.monotonic() - begun < _LONGEST:
+        more, took = log.flush() if unit.is_active else (0, 0.0)
+        if more and took / more < SLOW_FLUSH:
+            return Flushes(more, took)
+        count, seconds = count + more, seconds + took
+        is_idle = not calls.sample() and not count
+        if is_idle and (not unit.is_active or time.monotonic() - begun >= _ENOUGH):
+            break
+        if not more:
+            time.sleep(_PAUSE)
+    return Flushes(count, seconds, calls.longest)
+
+
+class _Log:
+    """The Raft log of a member that serves."""
+
+    def __init__(self, target: Target) -> None:
+        self._target, self._client = target, Client(target.paths.pki, _ANSWER)
+        self._metrics = ""
+        self._awaits_flush = False
+
+    def flush(self) -> tuple[int, float]:
+        """Cause a flush. Returns the number and the seconds of those since the last call."""
+        before = self._metrics or self._client.metrics(self._target.client_url)
+        if not before:
+            return 0, 0.0
+        if not self._awaits_flush:
+            self._append(is_learner=bool(metric_in(before, "etcd_server_is_learner")))
+        self._metrics = self._client.metrics(self._target.client_url) or before
+        count, seconds = (
+            (metric_in(self._metrics, name) or 0) - (metric_in(before, name) or 0)
+            for name in (f"{_HISTOGRAM}_count", f"{_HISTOGRAM}_sum")
+        )
+        self._awaits_flush = count <= 0
+        # The counters fall if etcd has restarted in between.
+        return (int(count), seconds) if count > 0 else (0, 0.0)
+
+    def _append(self, *, is_learner: bool) -> None:
+        """An idle cluster flushes nothing, and a learner takes no request for the log."""
+        urls = [self._target.client_url]
+        if is_learner:
+            members = self._client.members_or_none(self._target.peer_url, _ANSWER)
+            urls = list(voter_urls(members or (), ()))
+        if urls:
+            advance_log(self._client, urls[0], _ANSWER)
+
+
+class _Calls:
+    """The system calls of a process on the files of its log."""
+
+    def __init__(self, pid: int) -> None:
+        self._process = host.PROC / str(pid)
+        self._since: dict[tuple[str, ...], float] = {}
+        self.longest = 0.0
+
+    def sample(self) -> bool:
+        """Whether a thread is in such a call now."""
+        now = time.monotonic()
+        self._since = {call: self._since.get(call, now) for call in self._current()}
+        self.longest = max(self.longest, now - min(self._since.values(), default=now))
+        return bool(self._since)
+
+    def _current(self) -> list[tuple[str, ...]]:
+        calls: list[tuple[str, ...]] = []
+        with contextlib.suppress(OSError):
+            for thread in (self._process / "task").iterdir():
+                call = files.read_text(thread / "syscall")
+                descriptor = int(captured(r"^\d+ (0x[0-9a-f]+)", call) or "-1", 16)
+                if files.link_target(self._process / f"fd/{descriptor}").endswith(".wal"):
+                    # The thread's count of writes tells one long call from many short ones.
+                    calls.append((thread.name, call, files.read_text(thread / "io")))
+        return calls

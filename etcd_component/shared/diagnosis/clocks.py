@@ -1,0 +1,46 @@
+"""The cause of a node whose clock differs from those of the others."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.machine_readings import Clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from etcd_component.shared.diagnosis.readings import Readings
+
+_TOLERATED = 5
+"""Seconds; the preflight refuses a clock that is further behind."""
+_OF_THE_READER = Clock()
+
+
+def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+    """A clock differs from most others. That of the reader can only speak for a node."""
+    clocks = {
+        name: seen.clock for name, seen in nodes.items() if seen.clock.read and seen.clock.asked
+    }
+    for name, clock in clocks.items():
+        leads = {other: _lead(clock, clocks[other]) for other in clocks if other != name}
+        apart = [other for other, lead in leads.items() if abs(lead) > _TOLERATED]
+        is_outvoted = 2 * len(apart) > len(leads)
+        has_witness = any(not _lead(clocks[other], _OF_THE_READER) for other in apart)
+        if (is_outvoted or has_witness) and _lead(clock, _OF_THE_READER):
+            lead = leads[apart[0]]
+            side = "ahead of" if lead > 0 else "behind"
+            problem = f"its clock is at least {int(abs(lead))} s {side} that of {apart[0]}"
+            fix = f"synchronise the clock of {name}, for example with chrony"
+            yield Cause("clock-skew", problem, by_hand(Action.SET_CLOCK, fix, name), name)
+
+
+def _lead(first: Clock, second: Clock) -> float:
+    """The seconds by which the first is certainly ahead, or if negative, behind.
+
+    Each was read at some time between question and answer, so a slow node never looks skewed.
+    """
+    least = (first.read - first.answered) - (second.read - second.asked)
+    most = (first.read - first.asked) - (second.read - second.answered)
+    return max(least, 0) + min(most, 0)

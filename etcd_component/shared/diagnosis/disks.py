@@ -1,0 +1,110 @@
+"""The causes on a data disk: it hangs, fails, is read-only, full or slow."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.io.write_errors import free_inodes
+from etcd_component.shared.operations.operations import Trouble
+from etcd_component.shared.space.disk import free_space
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.shared.diagnosis.readings import Readings
+
+FULL, SLOW, HANGS = "disk-full", "disk-slow", "disk-hangs"
+ERRORS, READ_ONLY, QUOTA = "disk-errors", "disk-read-only", "disk-quota"
+
+SLOW_FLUSH = 0.1
+"""Seconds: etcd's default heartbeat interval, and ten times what it asks of a disk."""
+_HARMFUL_FLUSH = 0.5
+"""Two such flushes outlast the default election timeout."""
+_LEAST_EVIDENCE = 1.0
+"""Seconds that etcd must have waited in all, so that one hiccup is not a finding."""
+_SLOW_TRIAL_MS = 10.0
+
+
+def broken(name: str, seen: Readings) -> Iterator[Cause]:
+    """The disk does not take etcd's writes, however much space it has."""
+    disk, words = seen.data_disk, seen.ending.last_words
+    it = f"the disk of {disk.directory or 'the data'} on {name}"
+    if disk.silence:
+        problem = f"its data disk hangs: no answer from {disk.directory} in {disk.silence:g} s"
+        fix = f"bring back {it}, or its server (`dmesg` shows their errors)"
+        yield of_member(HANGS, name, problem, by_hand(Action.OTHER, fix, name))
+    elif disk.error or "input/output error" in words:
+        problem = f"its data disk has I/O errors: {disk.error or words}"
+        fix = f"repair {it} (`dmesg` shows its errors), and mount it again"
+        yield of_member(ERRORS, name, problem, by_hand(Action.OTHER, fix, name))
+    elif disk.read_only:
+        problem = f"its data disk {disk.read_only} is mounted read-only"
+        fix = f"mount {it} read-write, after an fsck if `dmesg` shows errors"
+        yield of_member(READ_ONLY, name, problem, by_hand(Action.OTHER, fix, name))
+    elif "disk quota exceeded" in words:
+        problem = f"etcd has used up its disk quota: {words}"
+        fix = f"raise the quota of the user etcd for {it} (`repquota -a` shows it)"
+        yield of_member(QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
+
+
+def full(name: str, seen: Readings) -> Iterator[Cause]:
+    """The disk lacks the space or the inodes for the next file of etcd's log."""
+    if seen.data_disk.error:
+        return  # Its free space is unknown.
+    state = seen.process.state
+    is_running = state in {"active", ""}
+    for disk in seen.disks:
+        if disk.is_full(is_running=is_running):
+            problem = Text(
+                "its data disk is {lack}, so etcd {effect}: {disk}",
+                lack=disk.lack,
+                effect="is about to stop" if is_running else "cannot run",
+                disk=disk,
+            )
+            remedy = free_space(disk, name)
+            if state == "activating":
+                remedy += "; systemd then starts etcd again, with its data"
+            yield of_member(FULL, name, problem, remedy, Trouble.DISK_FULL)
+
+
+def slow(name: str, seen: Readings) -> Iterator[Cause]:
+    """The flushes of the running etcd are slow now."""
+    flushes = seen.flushes
+    if seen.process.is_suspended or seen.process.is_frozen or seen.data_disk.silence:
+        return
+    each = flushes.seconds / flushes.count if flushes.count else flushes.blocked
+    if each < SLOW_FLUSH or max(flushes.seconds, flushes.blocked) < _LEAST_EVIDENCE:
+        return
+    took = f"takes {each:.1f} s" if flushes.count else f"takes more than {each:.1f} s"
+    problem = f"its data disk is slow: a flush of etcd's log {took}, and should take under 10 ms"
+    fix = (
+        f"take other load off the disk of {seen.data_disk.directory or 'the data'} on {name}"
+        " (`iostat -x 1` shows it), or give it a faster one"
+    )
+    remedy = by_hand(Action.SPEED_UP_DISK, fix, name)
+    if each < _HARMFUL_FLUSH:
+        yield Cause(SLOW, problem, remedy, name, is_note=True)
+    else:
+        yield of_member(SLOW, name, problem, remedy, Trouble.SLOW_DISK)
+
+
+def tried(name: str, seen: Readings) -> Iterator[Cause]:
+    """The same faults on a disk that need not have an etcd yet."""
+    trial = seen.trial_write
+    if trial.lacks_inodes:
+        remedy = by_hand(Action.FREE_DISK, free_inodes(trial.directory), name)
+        yield of_member(FULL, name, f"the disk under {trial.directory} is out of inodes", remedy)
+    elif trial.has_failed:
+        fix = Text("mount it read-write, or set {etcd_data} to another directory")
+        problem = f"{trial.directory} is not writable"
+        yield of_member(READ_ONLY, name, problem, by_hand(Action.OTHER, fix))
+    elif trial.milliseconds > _SLOW_TRIAL_MS:
+        problem = (
+            f"the disk under {trial.directory} needs {trial.milliseconds:.1f} ms for a synchronous"
+            " write; etcd needs less than 10 ms"
+        )
+        remedy = by_hand(Action.SPEED_UP_DISK, "use an SSD, or expect leader elections", name)
+        yield Cause(SLOW, problem, remedy, name, is_note=True)

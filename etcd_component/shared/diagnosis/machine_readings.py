@@ -1,0 +1,96 @@
+"""The readings of a node's data disk, of etcd's process, and of its clock."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+STOPPED, EXITED, SIGNALLED, OUT_OF_MEMORY = "stopped", "exited", "signalled", "out-of-memory"
+"""The kinds of `Ending`."""
+
+
+@dataclass(frozen=True)
+class DataDisk:
+    """Whether the file system of the data directory works."""
+
+    directory: str = ""
+    read_only: str = ""
+    """Its mount point if it is mounted read-only."""
+    error: str = ""
+    """What the disk or its server has answered instead of a listing."""
+    silence: float = 0
+    """The seconds for which a listing has had no answer; 0 if it had one."""
+
+
+@dataclass(frozen=True)
+class TrialWrite:
+    """The preflight's own writes to the data disk."""
+
+    directory: str = ""
+    milliseconds: float = 0
+    has_failed: bool = False
+    lacks_inodes: bool = False
+
+
+@dataclass(frozen=True)
+class Flushes:
+    """etcd's flushes of its log while the probe watched."""
+
+    count: int = 0
+    seconds: float = 0
+    """Of all of them together."""
+    blocked: float = 0
+    """For how many seconds etcd was seen in one system call on its log."""
+
+
+@dataclass(frozen=True)
+class Process:
+    """etcd's unit and its process. A limit of 0 means none, or unknown."""
+
+    name: str = ""
+    """Of the unit."""
+    state: str = ""
+    """The unit's ActiveState."""
+    is_suspended: bool = False
+    """By a signal such as SIGSTOP."""
+    is_frozen: bool = False
+    """By its control group."""
+    open_files: int = 0
+    file_limit: int = 0
+    memory: int = 0
+    """In bytes, without the cache of files, which the kernel can take back."""
+    memory_limit: int = 0
+
+
+@dataclass(frozen=True)
+class Ending:
+    """How etcd last ended in this boot; empty also if it runs since a requested start."""
+
+    kind: str = ""
+    detail: str = ""
+    """The exit status, or the name of the signal."""
+    age: int = 0
+    """Seconds since then."""
+    hit_start_limit: bool = False
+    is_overcome: bool = False
+    """Whether a later process is ready, or has run for a while."""
+    last_words: str = ""
+    """Its last fatal error, unless it is overcome."""
+    unit: str = ""
+
+    def __str__(self) -> str:
+        words = {
+            STOPPED: "was stopped through systemd",
+            EXITED: f"exited with status {self.detail}",
+            SIGNALLED: f"was ended by the signal {self.detail}",
+            OUT_OF_MEMORY: "was killed by the kernel's OOM killer",
+        }
+        return f"etcd {words[self.kind]} {self.age} s ago" if self.kind in words else ""
+
+
+@dataclass(frozen=True)
+class Clock:
+    """A node's clock, in seconds since 1970. The status adds its own; 0 means unknown."""
+
+    read: float = 0
+    asked: float = 0
+    answered: float = 0

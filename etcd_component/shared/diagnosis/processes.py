@@ -1,0 +1,95 @@
+"""The causes in etcd's process: it is suspended, has reached a limit, or was killed."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
+from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.diagnosis.machine_readings import OUT_OF_MEMORY, SIGNALLED
+from etcd_component.shared.values.sizes import described_size
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.shared.diagnosis.readings import Readings
+
+_AT_LIMIT = 0.95
+_RECENT = 3600
+"""Seconds for which a kill is worth a note after etcd has come back."""
+
+
+def suspended(name: str, seen: Readings) -> Iterator[Cause]:
+    """The process exists, and gets no processor time."""
+    process = seen.process
+    if process.is_frozen:
+        problem, line = "etcd's unit is frozen", f"systemctl thaw {process.name}"
+    elif process.is_suspended:
+        problem = "etcd's process is suspended by a signal such as SIGSTOP"
+        line = f"systemctl kill -s CONT {process.name}"
+    else:
+        return
+    remedy = Remedy("run {resume} on its node", resume=Command(line, name))
+    yield of_member("etcd-suspended", name, problem, remedy)
+
+
+def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
+    """The process cannot open another file or connection."""
+    process, words = seen.process, seen.ending.last_words
+    if process.file_limit and process.open_files >= _AT_LIMIT * process.file_limit:
+        evidence = f"it has {process.open_files}, and its limit is {process.file_limit}"
+    elif "too many open files" in words:
+        evidence = words
+    else:
+        return
+    limit = "the sysctl fs.file-max" if "in system" in evidence else "LimitNOFILE of etcd's unit"
+    fix = (
+        f"raise {limit} on {name} and restart etcd there, or stop the client that holds too many"
+        " connections (`ss -tn` lists them)"
+    )
+    problem = f"etcd has too many open files: {evidence}"
+    yield of_member("open-files", name, problem, by_hand(Action.OTHER, fix, name))
+
+
+def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
+    """The process lacks memory. Its unit exempts it from the OOM killer, so a limit stalls it."""
+    process, ending = seen.process, seen.ending
+    if process.memory_limit and process.memory >= _AT_LIMIT * process.memory_limit:
+        evidence = f"it has reached its unit's limit of {described_size(process.memory_limit)}"
+    elif ending.kind == OUT_OF_MEMORY and not ending.is_overcome:
+        evidence = str(ending)
+    elif re.search("out of memory|cannot allocate memory|failed to reserve", ending.last_words):
+        evidence = ending.last_words
+    else:
+        return
+    yield of_member("out-of-memory", name, f"out of memory: {evidence}", _more_memory(name))
+
+
+def ended(name: str, seen: Readings) -> Iterator[Cause]:
+    """The unit is not started any more, or etcd has come back from a kill that may recur."""
+    ending = seen.ending
+    # With a fatal error of its own, etcd would only fail again.
+    if ending.hit_start_limit and not ending.last_words:
+        problem = "systemd has given up at the start limit of etcd's unit"
+        remedy = Remedy(
+            "run {reset} and {start} on its node",
+            reset=Command(f"systemctl reset-failed {ending.unit}", name),
+            start=Command(f"systemctl start --no-block {ending.unit}", name),
+        )
+        last = f"; {ending}" if ending.kind else ""
+        yield of_member("start-limit", name, problem + last, remedy)
+    elif ending.is_overcome and ending.age < _RECENT and ending.kind in {SIGNALLED, OUT_OF_MEMORY}:
+        look = f"the sender is unknown; see `journalctl -k` on {name} for a lack of memory"
+        remedy = (
+            by_hand(Action.LOOK, look, name) if ending.kind == SIGNALLED else _more_memory(name)
+        )
+        yield Cause("etcd-killed", f"{ending}, and runs again", remedy, name, is_note=True)
+
+
+def _more_memory(name: str) -> Remedy:
+    words = (
+        f"give etcd on {name} more memory: raise MemoryMax, MemoryHigh or LimitAS if its unit has"
+        " one, or else free or add memory"
+    )
+    return by_hand(Action.OTHER, words, name)

@@ -1,0 +1,47 @@
+"""Why a file cannot be written. A lack of inodes has the same error as a lack of space."""
+
+from __future__ import annotations
+
+import errno
+import os
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+_FEWEST_INODES = 8
+"""A program that has failed gives back the inodes of its temporary files, and needs them again."""
+_ADVICE = {
+    errno.EROFS: "Mount that file system read-write (`dmesg` shows whether its disk has failed)",
+    errno.EDQUOT: "Raise the disk quota there (`repquota -a` shows it)",
+    errno.EIO: "Repair or replace that disk (`dmesg` shows its errors)",
+}
+
+
+def lacks_inodes(path: Path) -> bool:
+    """Whether the file system of a path, which need not exist, is out of inodes."""
+    for each in (path, *path.parents):
+        try:
+            status = os.statvfs(each)
+        except OSError:
+            continue
+        # A file system without a limit, such as btrfs, reports no inodes at all.
+        return status.f_files > 0 and status.f_favail < _FEWEST_INODES
+    return False
+
+
+def free_inodes(directory: Path | str) -> str:
+    """The words of the remedy for a lack of inodes."""
+    return (
+        f"free inodes by deleting files on the disk of {directory} (`df -i` counts them, and"
+        " `du --inodes -x` finds the files)"
+    )
+
+
+def advice(path: Path | None, number: int | None = errno.ENOSPC) -> str:
+    """What to do after the error with this number, for a sentence that ends "and run ..."."""
+    if number != errno.ENOSPC:
+        return _ADVICE.get(number or 0, "Fix that")
+    if path and lacks_inodes(path):
+        return "That disk is out of inodes. Delete files there (`df -i` shows it)"
+    return "Free space there (`df` shows it)"

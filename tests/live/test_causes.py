@@ -1,0 +1,109 @@
+"""The status names the faults of a machine, whatever hangs there, and their remedies end them."""
+
+import pytest
+
+from dev.nodes.inspection import FIRST, shell
+from dev.nodes.machine_faults import hanging_disk, hanging_program, no_inodes, slow_disk
+from tests.live.conftest import inventory
+from tests.live.test_status import read_status
+from tests.node.members import eventually
+
+pytestmark = pytest.mark.feature("status", "disks")
+
+ONE, TWO, THREE = range(FIRST, FIRST + 3)
+
+
+@pytest.fixture
+def stack(nodes, project):
+    return project.running(inventory(nodes, 3))
+
+
+def look(stack):
+    """The messages in their order, by member and key, and the steps of the closing fix."""
+    report = read_status(stack)
+    found = {(each["member"], each["key"]): each["message"] for each in report.cluster["findings"]}
+    print(f"after {report.seconds:.1f} s:", *found.items(), report.cluster["fix"], sep="\n  ")
+    return found, str(report.cluster["fix"])
+
+
+def recovers(stack):
+    eventually("it is healthy", lambda: read_status(stack).exit == 0)
+
+
+def change_unit(nodes, number, text):
+    file = "/etc/systemd/system/etcd.service.d/test.conf"
+    script = f"cat >{file}; systemctl daemon-reload; systemctl restart --no-block etcd"
+    shell(nodes, number, script, stdin=text)
+
+
+def test_slow_flushes_are_named_for_as_long_as_they_last(nodes, stack):
+    with slow_disk(nodes, ONE, 1.5), slow_disk(nodes, TWO, 1.5):
+        found, fix = look(stack)
+    assert list(found)[:2] == [("etcd-1", "disk-slow"), ("etcd-2", "disk-slow")]
+    assert ("etcd-3", "disk-slow") not in found
+    assert "speed-up-disk" in fix
+    assert "disk-slow" not in str(look(stack))
+
+
+@pytest.mark.slow
+def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
+    shell(nodes, THREE, "systemctl kill -s STOP etcd")
+    with hanging_disk(nodes, ONE), hanging_program(nodes, TWO, "systemctl"):
+        found, fix = look(stack)
+        own = shell(nodes, ONE, "etcd-node status", check=False)
+        shell(nodes, ONE, "systemctl stop silent-server")
+        assert ("etcd-1", "disk-errors") in look(stack)[0]
+    assert list(found)[:2] == [("etcd-1", "disk-hangs"), ("etcd-3", "etcd-suspended")]
+    assert "unit" in found["etcd-2", "not-probed"]
+    assert {key for _, key in list(found)[2:]} <= {
+        "not-probed",
+        "no-answer",
+        "no-list",
+        "not-healthy",
+    }
+    assert "its data disk hangs" in own
+    resume = "systemctl kill -s CONT etcd.service"
+    assert resume in fix
+    shell(nodes, THREE, resume)
+    recovers(stack)
+    with slow_disk(nodes, THREE, 60):
+        assert "takes more than" in look(stack)[0]["etcd-3", "disk-slow"]
+
+
+@pytest.mark.slow
+def test_what_keeps_etcd_down_is_named(nodes, stack):
+    change_unit(nodes, TWO, "[Service]\nLimitNOFILE=9\nExecStartPre=\n")
+    shell(nodes, THREE, "systemctl stop etcd; mount -o bind,ro /data/etcd /data/etcd")
+    shell(nodes, THREE, "systemctl start --no-block etcd")
+    with no_inodes(nodes, ONE):
+        eventually("it has failed", lambda: "open files" in shell(nodes, TWO, "journalctl -u etcd"))
+        found, fix = look(stack)
+    assert "out of inodes" in found["etcd-1", "disk-full"]
+    assert {("etcd-2", "open-files"), ("etcd-3", "disk-read-only")} <= {*found}
+    assert "etcd_re" not in fix
+    change_unit(nodes, TWO, "")
+    shell(nodes, THREE, "mount -o remount,bind,rw /data/etcd")
+    recovers(stack)
+
+
+@pytest.mark.slow
+def test_the_last_ending_of_etcd_is_named(nodes, stack):
+    def has(number, line):
+        return line in shell(nodes, number, "systemctl show etcd").splitlines()
+
+    shell(nodes, ONE, "systemctl kill -s KILL etcd")
+    eventually("it is back", lambda: has(ONE, "NRestarts=1") and has(ONE, "ActiveState=active"))
+    limit = "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1\n"
+    change_unit(nodes, TWO, limit)
+    shell(nodes, TWO, "systemctl start etcd; systemctl kill -s KILL etcd", check=False)
+    eventually("systemd gives up", lambda: has(TWO, "ActiveState=failed"))
+    shell(nodes, THREE, "systemctl stop etcd")
+    found, fix = look(stack)
+    assert "signal KILL" in found["etcd-1", "etcd-killed"]
+    assert ("etcd-2", "start-limit") in found
+    assert "was stopped through systemd" in found["etcd-3", "unit-down"]
+    for line in ("systemctl reset-failed etcd.service", "systemctl start --no-block etcd.service"):
+        assert line in fix
+        shell(nodes, TWO, line)
+    shell(nodes, THREE, "systemctl start etcd")
+    recovers(stack)
