@@ -93,9 +93,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
-    facts = dict(dependents.harmed(previous, reachable))
-    others_there = replaced(previous.instances.values(), occupants.among(previous, facts))
-    if texts := [*others_there, *warnings(facts.items())]:
+    if texts := _warnings(previous, reachable):
         terminal.say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
@@ -142,6 +140,13 @@ def _say_what_went_away(stack: str, uninstalls: Sequence[Uninstall], since: floa
                 f" `etcd-cluster destroy {stack}` again. If it is gone for good, add"
                 " --skip-unreachable."
             )
+
+
+def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
+    """What only the machines know: members that the state lacks, and units that need etcd."""
+    facts = dict(dependents.harmed(previous, reachable))
+    seen = occupants.among(previous, facts)
+    return [*replaced(previous.instances.values(), seen), *warnings(facts.items())]
 
 
 def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:

@@ -55,7 +55,7 @@ def _confirmed(views: list[BackupFacts], now: float) -> list[str]:
 
 
 def _problem(target: str, names: list[str]) -> str:
-    return f"in target {target}, {future.problem(len(names))}"
+    return f"in target {target}, {future.counted(len(names))}"
 
 
 def _wrong_clock(name: str, target: BackupFacts, now: float, take: str) -> Finding:

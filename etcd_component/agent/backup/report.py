@@ -52,7 +52,7 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
         error = f"; the last attempt failed: {target.error}" if target.error else ""
         yield f"{name}: {newest}, newest verified {verified}{error}"
         if ahead := _ahead(paths, settings, record, name):
-            yield f"{name}: {future.problem(len(ahead))}; see `etcd-node backups`"
+            yield f"{name}: {future.counted(len(ahead))}; see `etcd-node backups`"
 
 
 def _local_directory(settings: BackupSettings, name: str) -> str:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-def problem(count: int) -> str:
+def counted(count: int) -> str:
     """What so many of them mean."""
     subject = "1 backup is" if count == 1 else f"{count} backups are"
     return f"{subject} dated in the future, and neither counted as recent nor pruned"

@@ -31,7 +31,7 @@ def table(held: Listing, now: float, directory: str = "") -> Iterator[str]:
         cells = [f"{cell:{to}{width}}" for cell, to, width in zip(row, _COLUMNS.values(), widths)]
         yield f"  {'  '.join(cells)}".rstrip()
     if ahead := [str(each.name) for each in held.backups if is_ahead(each.name.taken, now)]:
-        yield f"  {future.problem(len(ahead))}."
+        yield f"  {future.counted(len(ahead))}."
         removal = future.removal(ahead, "this target", directory)
         yield "  If all clocks are right now, take a new backup, then " + removal
 

@@ -68,6 +68,8 @@ def find(monkeypatch, tmp_path):
     ("newest", "others"),
     [
         (backup(9), [backup(HOUR)]),
+        (backup(9), [backup(-DAY), backup(-HOUR, 3)]),
+        (backup(-DAY), [backup(-HOUR)]),
         (backup(9, 0), [backup(HOUR, 0)]),
         (backup(HOUR), [backup(9, owner="neighbour")]),
         (backup(9), [backup(DAY), backup(2 * DAY, 900, "earlier")]),
@@ -89,7 +91,7 @@ def test_latest_is_the_newest_of_this_stack_on_any_node(find, newest, others):
         ([backup(9, 51, is_empty=True)], [backup(HOUR)], "has no keys"),
         ([backup(DAY - 1, 99)], [backup(2 * DAY, owner="a")], "less than a day ago"),
         ([backup(9, 3)], [backup(HOUR)], "an older backup has a higher revision"),
-        ([backup(-DAY)], [backup(HOUR)], "dated in the future"),
+        ([backup(-DAY, 51)], [backup(HOUR)], "dated in the future has a higher revision"),
         ("timed out", [backup(HOUR)], "timed out"),
         ({"local": "I/O error"}, [backup(HOUR)], "etcd-1, target local: I/O error"),
     ],
