@@ -207,7 +207,7 @@ class Walker:
             if fault and self._id:
                 with suppress(Violation):
                     eventually(lambda: invariants.is_healthy(site), _PATIENCE)
-                text += site.stack.status().text
+                text += site.stack.status("--json").text  # Its `edits` are those of all findings.
             advised = advice.edited(cluster, text, site.addresses)
             has_moved = remains.move_away(site, cluster, outcome.text)
             if not (fault or has_moved) and advised.variables == cluster.variables:

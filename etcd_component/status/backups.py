@@ -51,7 +51,7 @@ def backup_findings(
     """
     for backup in backups:
         reason = f": {backup.error}" if backup.error else ""
-        look = _find_error(backup)
+        look = _find_error(backup, cluster)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {described_age(now - backup.taken)} old" if backup.taken else "is missing"
             message = f"the newest backup in target {backup.target} {age}{reason}"
@@ -74,13 +74,13 @@ def backup_findings(
             yield Finding("backup-failed", message, remedy, note=is_first)
 
 
-def _find_error(backup: BackupFacts) -> Remedy:
+def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
     """It has no words if there is an error, because the problem quotes that."""
     if backup.error:
         words = f"correct this error of target {backup.target}: {backup.error.removesuffix('.')}"
         return Remedy("", fix=Manual(Action.OTHER, words))
     words = (
-        f"find out why target {backup.target} is behind, with `etcd-node backups` and"
-        " `systemctl list-timers` as root on a node"
+        f"find out why target {backup.target} is behind, with `etcd-node backups --cluster"
+        f" {cluster}` and `systemctl list-timers` as root on a node"
     )
     return Remedy("see `etcd-node backups` on a node", look=Manual(Action.LOOK, words))

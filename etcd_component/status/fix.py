@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from enum import IntEnum, auto
 
-from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.restore_findings import TWO_CLUSTERS
@@ -37,6 +37,9 @@ def steps_of(report: Report) -> tuple[Step, ...]:
     problems = [each for each in report.findings if not each.note and each.own_steps]
     if problems:
         steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
+        steps = [*_checks_before(steps, report), *steps]
+    elif other_ways := [each.way_back.steps for each in report.findings if each.way_back]:
+        steps = list(other_ways[0])
     else:
         steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
     return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
@@ -45,12 +48,17 @@ def steps_of(report: Report) -> tuple[Step, ...]:
 def _urgency(finding: Finding, report: Report) -> _Urgency:
     key, has_cure = finding.key, bool(finding.steps)
     if finding.is_held_back:
+        # A repair would start a stopped member too, but its update may be refused after that.
+        if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
+            return _Urgency.UNFINISHED
         return _Urgency.OBSTACLE if has_cure else _Urgency.UNEXPLAINED
     # Drift may be why a member fails, so it is repaired before anything is investigated.
     unhealthy = {row.name for row in report.rows if not row.observed.healthy}
     is_outage = key in OUTAGES or (
         finding.member in unhealthy and finding.kind is RemedyKind.REPAIR
     )
+    if key == "cut-off" and not finding.trouble and Operation.MOVE in report.situation.under_way:
+        return _Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
     applies = {
         _Urgency.SPLIT_BRAIN: key in {TWO_CLUSTERS, "former-member"},
         _Urgency.CAUSE: finding.is_cause or key in {"disk-full", "other-member"},
@@ -66,6 +74,10 @@ def _urgency(finding: Finding, report: Report) -> _Urgency:
     return next((urgency for urgency in applies if applies[urgency]), _Urgency.UNEXPLAINED)
 
 
+def _is_on_node(step: Step) -> bool:
+    return isinstance(step, Command) and bool(step.instance)
+
+
 def _is_silent(member: str, report: Report) -> bool:
     """Whether SSH has failed too. During a move, it may have tried the former address."""
     has_failed = any(
@@ -76,35 +88,38 @@ def _is_silent(member: str, report: Report) -> bool:
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
     """The steps for one problem, and for the others that can be fixed along with it."""
-    steps: list[Step]
     if first.kind is RemedyKind.MANUAL:
         alike = [each for each in problems if _shape(each) == _shape(first)]
         # Step by step, so that one update follows all edits.
         stages = zip(*(each.own_steps for each in alike), strict=True)
-        steps = [step for stage in stages for step in _unique(stage)]
-    else:
-        by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
-        checks = (step for each in by_update for step in each.own_steps if isinstance(step, Manual))
-        steps = [*_unique(checks), *counters(by_update), UP]
-    if UP not in steps:
-        return steps
-    # An update fails at a node that it cannot log in to, or whose etcd does not become ready.
+        return [step for stage in stages for step in _unique(stage)]
+    by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
+    checks = (step for each in by_update for step in each.own_steps if isinstance(step, Manual))
+    return [*_unique(checks), *counters(by_update), UP]
+
+
+def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
+    """An update or a defragmentation fails at a node without a login, or without a ready etcd."""
+    if UP not in steps and DEFRAG not in steps:
+        return []
     edited = {step.instance for step in steps if isinstance(step, Edit)}
-    is_on_all = not edited or "" in edited
-    doubts = (
+    is_on_all = not edited or "" in edited or bool(report.situation.under_way)
+    return _unique(
         step
-        for each in problems
-        if each.key == "not-inspected" or (each.key in OUTAGES and not (edited or each.steps))
+        for each in report.findings
+        if each.key == "not-inspected" or (_is_unexplained(each) and not edited)
         if is_on_all or each.member in edited
         for step in each.own_steps
     )
-    return [*_unique(doubts), *steps]
+
+
+def _is_unexplained(finding: Finding) -> bool:
+    return finding.key in OUTAGES and not (finding.steps or finding.is_cause)
 
 
 def _shape(finding: Finding) -> tuple[str, list[Action | type]]:
     # Without a known cause, the fault may be on any of the members that do not serve.
-    is_unexplained = finding.key in OUTAGES and not finding.steps
-    return "" if is_unexplained else finding.key, [
+    return "" if _is_unexplained(finding) else finding.key, [
         step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
     ]
 

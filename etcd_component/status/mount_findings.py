@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Remedy, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import utc
@@ -55,9 +55,9 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
         f" {utc(data.written)}: {what}"
     )
     remedy = Remedy(
-        "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then decide"
-        " which data to keep (docs/disks.md)",
+        "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then {keep}",
         move=Command(f"unshare --mount sh -c {shlex.quote(script)}", row.name),
         copy=copy,
+        keep=Manual(Action.DECIDE, "decide which data to keep (docs/disks.md)"),
     )
     return Finding("hidden-data", problem, remedy, row.name, note=data.is_same_member)

@@ -22,7 +22,8 @@ DEPENDENT_UNIT = "dependent-unit"
 _FIXED_BY_ROLLOUT = {"restart-pending", "version-linked"}
 _DELETE_STACK = by_hand(
     Action.DECIDE,
-    "if the other stack has adopted the cluster, delete this one with `pulumi stack rm --force`",
+    "if the other stack has adopted the cluster, delete this one by its name with"
+    " `pulumi stack rm --force`",
 )
 _MAX_DIFF_LINES = 6
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
@@ -230,6 +231,8 @@ def _sha256(text: str) -> str:
 
 def _diff(desired: str, actual: str) -> tuple[str, ...]:
     """Lines that differ, with `-` and `+`; empty when the texts are the same."""
+    if desired == actual:
+        return ()
     lines = [
         line for line in difflib.ndiff(desired.splitlines(), actual.splitlines()) if line[0] in "+-"
     ]

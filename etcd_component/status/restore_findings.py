@@ -87,7 +87,12 @@ def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Fin
         return
     where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
     stop = f"systemctl disable --now {ALONE} {Paths(observation.cluster.name).unit}"
-    on_each = {f"on{index}": Command(stop, name) for index, (name, _, _) in enumerate(running)}
+    # A name that a current member has taken over would lead to the wrong machine.
+    urls = {member.name: member.client_url for member in observation.cluster.members}
+    nodes = (
+        name if urls.get(name, url) == url else urlsplit(url).hostname for name, url, _ in running
+    )
+    on_each = {f"on{index}": Command(stop, node or "") for index, node in enumerate(nodes)}
     fix = Remedy("run {on0} there", **on_each)
     if any(status.has_leader for _, _, status in running):
         yield Finding(

@@ -19,7 +19,7 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
     elif _shows_life(row, ssh_error):
         remedy = row.unknown_cause
     else:
-        words = f"start the machine of {row.name}; if it runs, check its etcd and the network to it"
+        words = f"start the machine of {row.name}; if it runs, check its etcd and its network"
         remedy = Remedy(
             "it is unknown whether its machine is off, cut off or elsewhere"
             " (docs/operations/dead-machine.md)",

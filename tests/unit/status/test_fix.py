@@ -1,8 +1,10 @@
 """The closing Fix: it is for the cause, it works as printed, and following it ends all troubles."""
 
+import ast
 import itertools
 import json
 from dataclasses import replace
+from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -145,18 +147,18 @@ def follow(steps, faults, half_done):
             assert step.parameter != "etcd_restore" or not away(faults)
         elif step == UP:
             assert not any(FAULTS[name].trouble or name == "off" for name in left)
+            assert not (half_done and "no login" in left)
             edits = [each for each in steps if isinstance(each, Edit)]
             is_full = left & {"nospace", "full of data"} and DEFRAG not in steps
-            is_stuck = (half_done or restarts) and (away(faults) or "no login" in left)
+            is_stuck = (half_done or restarts) and away(faults)
             if is_stuck or (restarts and is_full):
                 # An update brings a member back before it gets to the step that is refused.
                 assert edits, "the update is refused"
-                assert "needs restart" not in cured
             else:
                 half_done = None
         elif step == DEFRAG:
             assert not away(faults)
-            assert "full of data" not in left
+            assert left.isdisjoint({"full of data", "no login"})
     return faults, half_done
 
 
@@ -278,3 +280,22 @@ def test_a_report_fits_80_columns(report_of, name):
 
 def test_a_healthy_cluster_has_no_fix(report_of):
     assert fix.steps_of(report_of({})) == ()
+
+
+def test_a_stopped_member_that_holds_an_update_back_is_simply_started(report_of):
+    report = report_of({3: "stopped"}, Operation.RESTART)
+    assert fix.steps_of(report) == (Command("systemctl start etcd", "etcd-3"),)
+
+
+def test_every_problem_in_the_source_has_a_remedy():
+    """The one exception follows from lost data, whose finding has the remedy."""
+    without = [
+        (path.name, ast.unparse(call.args[0]))
+        for path in Path(fix.__file__).parent.glob("*.py")
+        if "status.results import" in path.read_text()
+        for call in ast.walk(ast.parse(path.read_text()))
+        if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Finding"
+        if len(call.args) < 3
+        and {"note", "remedy", "way_back"}.isdisjoint(each.arg for each in call.keywords)
+    ]
+    assert without == [("node_findings.py", "'unit-down'")]

@@ -13,7 +13,7 @@ from etcd_component.etcd_api.members import Alarm, Member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.shared.space.disk import Disk
-from etcd_component.status import formats
+from etcd_component.status import fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from tests.expiry import redated
@@ -145,6 +145,7 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
     for condition, seq in conditions:
         seen = condition(seen, seq)
     report = analyze(seen)
+    assert fix.steps_of(report) or all(each.note for each in report.findings), report.findings
     for finding in report.findings:
         first = finding.remedy
         situation = report.situation

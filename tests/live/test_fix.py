@@ -1,0 +1,57 @@
+"""The closing Fix of the status works as it is printed."""
+
+import subprocess
+
+import pytest
+
+from dev.nodes.inspection import FIRST, shell
+from tests.live.conftest import inventory
+from tests.live.test_defrag import fill
+from tests.live.test_status import read_status
+from tests.node.members import eventually
+
+pytestmark = pytest.mark.feature("status")
+
+
+def closing(stack):
+    print(text := stack.status().text)
+    return text.partition("\nFix:")[2]
+
+
+def type_in(stack, line, etcdctl):
+    environment = stack.project.environment | stack.environment
+    environment["PATH"] = f"{etcdctl.parent}:{environment['PATH']}"
+    subprocess.run(["sh", "-c", line], cwd=stack.project.program, env=environment, check=True)
+
+
+@pytest.mark.slow
+def test_the_fix_is_typed_in_while_another_stack_is_selected(nodes, project, connect, etcdctl):
+    stack = project.stack(inventory(nodes, 1, etcd_quota="16MiB"))
+    stack.up()
+    client = connect(stack)
+    stack.environment["PULUMI_STACK"] = "another"
+    absent = f"https://{nodes.naming.subnet}.99:2380"
+
+    (member,) = client.json("member", "list")["members"]
+    client("member", "update", f"{member['ID']:x}", f"--peer-urls={absent}")
+    type_in(stack, closing(stack).splitlines()[-1], etcdctl)
+    client("member", "add", "stranger", "--learner", "--peer-urls", absent)
+    type_in(stack, closing(stack).splitlines()[-1], etcdctl)
+
+    shell(
+        nodes,
+        FIRST,
+        "systemctl stop etcd; chown -R root /data/etcd/member; systemctl start etcd",
+        check=False,
+    )
+    eventually("a repair is advised", lambda: "etcd_repair: 1" in closing(stack))
+    stack.edit(etcd_repair=1)
+    stack.up()
+
+    fill(client, "key{}")
+    edit, update, defrag = read_status(stack).cluster["fix"]
+    assert (edit["parameter"], update["line"]) == ("etcd_quota", f"pulumi up --stack {stack.name}")
+    stack.edit(etcd_quota="64MiB")
+    stack.up()
+    type_in(stack, defrag["line"], etcdctl)
+    assert closing(stack) == ""
