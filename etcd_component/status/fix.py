@@ -20,6 +20,8 @@ class _Urgency(IntEnum):
     """The order in which problems are fixed. An earlier one can make a later cure fail."""
 
     SPLIT_BRAIN = auto()
+    SILENT_MAJORITY = auto()
+    """No cure on the other machines can bring the quorum back."""
     CAUSE = auto()
     ALARM = auto()
     SILENT_MACHINE = auto()
@@ -59,13 +61,14 @@ def _urgency(finding: Finding, report: Report) -> _Urgency:
     )
     if key == "cut-off" and not finding.trouble and Operation.MOVE in report.situation.under_way:
         return _Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
+    is_silent = key == "no-answer" and has_cure and _is_silent(finding.member, report)
+    present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
         _Urgency.SPLIT_BRAIN: key in {TWO_CLUSTERS, "former-member"},
-        _Urgency.CAUSE: finding.is_cause or key in {"disk-full", "other-member"},
+        _Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
+        _Urgency.CAUSE: finding.is_cause or key == "other-member",
         _Urgency.ALARM: key == "alarm",
-        _Urgency.SILENT_MACHINE: key == "no-answer"
-        and has_cure
-        and _is_silent(finding.member, report),
+        _Urgency.SILENT_MACHINE: is_silent,
         _Urgency.UNFINISHED: key in _UNFINISHED,
         _Urgency.OUTAGE: is_outage and has_cure,
         _Urgency.UNEXPLAINED_OUTAGE: is_outage or key == "no-list",

@@ -10,17 +10,9 @@ from etcd_component.status.results import Finding, Row
 
 _KEY = "unit-down"
 _LACKS_ADDRESS = "cannot assign requested address"
-_FREE = Action.FREE_DISK, "free space for etcd's data, but delete nothing in its directory"
-_CHECK_DISK = "`journalctl -k` shows the disk's errors"
 _ON_THE_NODE = {
-    "address already in use": (
-        Action.OTHER,
-        "stop the program that uses etcd's port (`ss -ltnp` names it)",
-    ),
-    _LACKS_ADDRESS: (Action.OTHER, "give the machine its address back (`ip address` lists them)"),
-    "read-only file system": (Action.OTHER, f"make the file system writable again ({_CHECK_DISK})"),
-    "no space left": _FREE,
-    "disk quota exceeded": _FREE,
+    "address already in use": "stop the program that uses etcd's port (`ss -ltnp` names it)",
+    _LACKS_ADDRESS: "give the machine its address back (`ip address` lists them)",
 }
 """etcd's errors that no update removes, with their cures."""
 _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
@@ -35,13 +27,19 @@ def unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         problem += f" ({ending})"
     if error := next((error for error in _ON_THE_NODE if error in crash), ""):
         remedy = Remedy(
-            "{cure}", cure=Manual(*_ON_THE_NODE[error], row.name), then=_start(row, facts)
+            "{cure}",
+            cure=Manual(Action.OTHER, _ON_THE_NODE[error], row.name),
+            then=_start(row, facts),
         )
         if error == _LACKS_ADDRESS:
             remedy = remedy.otherwise("or, " + NEW_ADDRESS)
-        # An unfinished move or removal may end the error by itself.
+        # An unfinished move or removal may end the error, and the probes may know more.
         return Finding(
-            _KEY, problem, remedy, row.name, explains=() if row.is_changing else (row.name,)
+            _KEY,
+            problem,
+            remedy,
+            row.name,
+            explains=() if row.is_changing or row.is_ailing else (row.name,),
         )
     # systemd starts an etcd that fails again and again, so one in these states was stopped.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}

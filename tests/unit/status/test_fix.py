@@ -299,3 +299,8 @@ def test_every_problem_in_the_source_has_a_remedy():
         and {"note", "remedy", "way_back"}.isdisjoint(each.arg for each in call.keywords)
     ]
     assert without == [("node_findings.py", "'unit-down'")]
+
+
+def test_the_machines_of_a_lost_majority_come_before_a_cause_on_the_survivor(report_of):
+    steps = fix.steps_of(report_of({1: "slow disk", 2: "off", 3: "off"}))
+    assert [step.action for step in steps] == [Action.START_MACHINE] * 2
