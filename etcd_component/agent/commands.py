@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from functools import partial
+from pathlib import Path
 
+from etcd_component.agent.probes import data_disk
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
 from etcd_component.agent.runtime import claim_file, formats, options, required_disks
-from etcd_component.agent.runtime.frame import Command, Program
+from etcd_component.agent.runtime.frame import Command, Program, Run
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.machine.paths import RUN, Paths
 
@@ -300,6 +302,14 @@ COMMANDS = {
     ),
 }
 
+
+def _require_disks(run: Run) -> None:
+    data = required_disks.recorded_data(run.paths)
+    if data and required_disks.uses_data(run):
+        data_disk.require_answer(claim_file.held(run.paths).name, Path(data))
+    required_disks.require(run)
+
+
 NODE = Program(
     "etcd-node",
     RUN,
@@ -314,6 +324,6 @@ what would happen. Root's credentials are read from standard input, as one line 
 JSON: {"name": "root", "password": "..."}. A second line may have the previous password.""",
     formats.require_known_on_node,
     lambda options: claim_file.terms(Paths(options.cluster)),
-    required_disks.require,
+    _require_disks,
     "probes.survey:explain_run",
 )

@@ -50,7 +50,8 @@ def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
     shell(nodes, THREE, "systemctl kill -s STOP etcd")
     with hanging_disk(nodes, ONE), hanging_program(nodes, TWO, "systemctl"):
         found, fix = look(stack)
-        own = shell(nodes, ONE, "etcd-node status", check=False)
+        commands = "etcd-node status & timeout -s KILL 30 etcd-node preflight 2>&1; wait"
+        print(own := shell(nodes, ONE, commands, check=False))
         shell(nodes, ONE, "systemctl stop silent-server")
         assert ("etcd-1", "disk-errors") in look(stack)[0]
     assert list(found)[:2] == [("etcd-1", "disk-hangs"), ("etcd-3", "etcd-suspended")]
@@ -61,7 +62,7 @@ def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
         "no-list",
         "not-healthy",
     }
-    assert "its data disk hangs" in own
+    assert own.count("its data disk hangs") == 2
     resume = "systemctl kill -s CONT etcd.service"
     assert resume in fix
     shell(nodes, THREE, resume)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.probes import survey
 from etcd_component.agent.probes.target import Target
+from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.machine.finding import Finding, Remark, in_sentences
 from etcd_component.shared.members.peer import parse_peers
 
@@ -18,7 +19,10 @@ if TYPE_CHECKING:
 def causes(subject: Subject) -> Iterator[Finding | Remark]:
     """The probes show nothing that would keep a new member from working."""
     target = _target(subject)
-    for cause in survey.causes(target):
+    readings = survey.take(target)
+    for each in readings.unknown:
+        yield Remark(f"the probe {each.probe} has no result ({each.reason}), so that is unchecked")
+    for cause in diagnose({target.name: readings}):
         problem = cause.problem if cause.member == target.name else cause.line
         finding = Finding(problem, cause.remedy)
         # The update of a member may be the cure.

@@ -12,6 +12,7 @@ from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import attempt
+from etcd_component.agent.probes import data_disk
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -49,6 +50,7 @@ class Subject:
     @classmethod
     def of(cls, options: PreflightOptions) -> Subject:
         """Collect what exists on the machine. Queries peers only if it holds another number."""
+        data_disk.require_answer(options.name or options.cluster, Path(options.data))
         paths = Paths(options.cluster)
         state = node_state.read(paths)
         held, claimed = claim_file.held(paths), claim_file.read(paths)

@@ -13,8 +13,10 @@ from etcd_component.agent.probes import runner
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts
+from etcd_component.shared.diagnosis import cause, causes, readings
 from etcd_component.shared.diagnosis.machine_readings import DataDisk, TrialWrite
 from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.probes.target import Target
@@ -28,14 +30,9 @@ _FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
 
 def look(target: Target) -> DataDisk:
     """Whether the disk answers, and how it is mounted. Writes nothing."""
-    seen = DataDisk(str(target.data))
-    errors, unknown = runner.gather({"list": lambda: _listing_error(target.data)}, _PATIENCE)
-    if any(each.timed_out for each in unknown):
-        # An automount blocks too while its disk is missing, which has a finding of its own.
-        mount = host.mount_of(target.data)
-        return seen if mount and mount.kind == "autofs" else replace(seen, silence=_PATIENCE)
-    if errors["list"] or target.is_preflight:
-        return replace(seen, error=errors["list"])
+    seen = _listing(target.data)
+    if seen.silence or seen.error or target.is_preflight:
+        return seen
     # Ask for systemd's view: in the sandbox of a timer, every disk is read-only.
     mount = host.mount_of(Path(os.path.realpath(target.data)), "1")
     if mount and mount.options & {"ro", "emergency_ro"}:
@@ -43,13 +40,32 @@ def look(target: Target) -> DataDisk:
     return seen
 
 
-def _listing_error(data: Path) -> str:
+def require_answer(name: str, data: Path) -> None:
+    """Raises Refusal if the disk hangs. No time limit could end a step that has touched it."""
+    if (seen := _listing(data)).silence:
+        found = causes.diagnose({name: readings.Readings(data_disk=seen)})
+        refuse(cause.before_symptom(found, "this step has not begun"))
+
+
+def _listing(data: Path) -> DataDisk:
+    way = ["/"]
+    errors, unknown = runner.gather({"list": lambda: _listing_error(data, way)}, _PATIENCE)
+    if not any(each.timed_out for each in unknown):
+        return DataDisk(str(data), error=errors.get("list", ""))
+    # An automount blocks too while its disk is missing, which has a finding of its own.
+    mount = host.mount_of(Path(way[-1]))
+    return DataDisk(str(data), silence=0 if mount and mount.kind == "autofs" else _PATIENCE)
+
+
+def _listing_error(data: Path, way: list[str]) -> str:
+    """`way` gets each path before it is touched, so its last one is where this blocks."""
     for directory in (data, data / "member/wal", data / "member/snap"):
+        way.extend(host.way_to(directory))
         try:
             # A server is always asked for this, while a listing may come from the cache.
             os.statvfs(directory)
             next(directory.iterdir(), None)
-        except OSError as error:  # noqa: PERF203 - three directories
+        except OSError as error:
             if error.errno in _FAULTS:
                 return f"{directory}: {error.strerror}"
     return ""
@@ -62,7 +78,7 @@ def space(target: Target) -> tuple[Disk, ...]:
 
 def trial_write(target: Target) -> TrialWrite:
     """How the disk takes writes like etcd's. Only the preflight writes."""
-    if not target.is_preflight or mounts.missing(target.data):
+    if not target.is_preflight or mounts.missing(target.data, seconds=mounts.BRIEF):
         return TrialWrite()  # Without its mount, this would measure the disk below.
     directory = host.existing_parent(Path(os.path.realpath(target.data)))
     if not host.has_inodes(directory):

@@ -56,7 +56,7 @@ def recorded_data(paths: Paths) -> str:
 
 def require(run: Run) -> None:
     """Raises Refusal if the command would write, delete or start on a disk that is missing."""
-    found = missing(run.paths) if _uses_data(run) else None
+    found = missing(run.paths) if uses_data(run) else None
     if found is None and run.word in _WITH_SNAPSHOTS:
         found = mounts.missing(run.paths.backup_work)
     if found:
@@ -64,7 +64,8 @@ def require(run: Run) -> None:
         refuse(Text("{name}: {found}. Then run this again", name=name, found=str(found)))
 
 
-def _uses_data(run: Run) -> bool:
+def uses_data(run: Run) -> bool:
+    """Whether the command writes to the data, deletes it, or needs etcd to run here."""
     options = run.options
     if isinstance(options, UninstallOptions):
         deletes = options.remove_data

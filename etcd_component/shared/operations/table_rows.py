@@ -89,7 +89,7 @@ _TROUBLES = (
         (Op.RESTART, Op.RAISE_QUOTA, Op.HAND_BACK),
         Outcome.REFUSE,
         "the data disk of a member is full",
-        (Remedy("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),
+        (Remedy("{free}", free=Manual(Action.FREE_DISK, "free space or inodes on that disk")),),
         not_advised=(Op.CREATE, Op.RESTORE),
     ),
     Row(

@@ -16,6 +16,7 @@ import pytest
 from etcd_component.agent.install import archive, binary
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime.options import BinaryOptions
+from etcd_component.agent.system import host
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 
@@ -103,6 +104,12 @@ def test_damaged_archive_is_refused(tmp_path: Path, damage: str) -> None:
         damaged["changed"] = gzip.compress(bytes(content))
     path.write_bytes(damaged[damage])
     with pytest.raises(Refusal, match="the archive cannot be unpacked; nothing was installed"):
+        archive.unpack(path, tmp_path / "out")
+    shutil.rmtree(tmp_path / "out/bin")
+    with (
+        mock.patch.object(host, "has_inodes", return_value=False),
+        pytest.raises(Refusal, match="out of inodes"),
+    ):
         archive.unpack(path, tmp_path / "out")
 
 

@@ -173,6 +173,8 @@ def test_rejoin_is_refused_without_space_for_second_copy(
 ) -> None:
     monkeypatch.setattr(host, "free_mib", lambda _: 201)
     check_refusal(instance, Others(), "only 201 MiB are free .* needs 202 MiB")
+    monkeypatch.setattr(host, "has_inodes", lambda _: False)
+    check_refusal(instance, Others(), "out of inodes")
 
 
 def test_rejoin_warns_of_entries_that_only_this_member_has(

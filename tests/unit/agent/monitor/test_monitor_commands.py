@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.monitor import client, package
 from etcd_component.agent.monitor.commands import MONITOR
+from etcd_component.agent.system import host
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.shared.machine.monitor_paths import ALERTS, STORE
@@ -322,3 +323,8 @@ def test_drop_in_is_removed_with_the_link(free):
 def test_refused_claim_keeps_the_lock_of_an_installed_monitor(monitor):
     monitor.write(monitor_paths.RUN / "locks/monitor.lock", "")
     monitor.refuses(claim(monitor, "--listen 10.0.0.9"), "is not on this machine")
+
+
+def test_a_disk_without_inodes_is_not_claimed(free, monkeypatch):
+    monkeypatch.setattr(host, "has_inodes", lambda _: False)
+    free.refuses(claim(free), "out of inodes")

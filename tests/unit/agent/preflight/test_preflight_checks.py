@@ -340,6 +340,9 @@ def test_space_for_programs_is_checked_before_join(
     assert problems(file_access.programs(subject(version="9.9.9"))) == [
         f"only 149 MiB are free in {free_in}, where etcd's programs are installed"
     ]
+    monkeypatch.setattr(host, "has_inodes", lambda _: False)
+    assert "out of inodes" in problems(file_access.programs(subject(version="9.9.9")))[0]
+    monkeypatch.setattr(host, "has_inodes", lambda _: True)
     assert problems(file_access.programs(subject(method="package"))) == []
     monkeypatch.setattr(host, "free_mib", lambda _: 150)
     assert problems(file_access.programs(subject(version="9.9.9"))) == []
@@ -448,6 +451,8 @@ def test_slow_disk_is_a_remark_and_read_only_disk_a_problem(
     assert problems(diagnosis.causes(subject(tmp_path))) == [
         f"the disk under {tmp_path} is out of inodes"
     ]
+    survey.PROBES["trial_write"] = lambda _: 1 / 0
+    assert "trial_write has no result" in problems(diagnosis.causes(subject(tmp_path)))[0]
 
 
 # ---- drop-ins and clock

@@ -222,8 +222,8 @@ def test_member_that_has_the_higher_quota_does_not_hold_it_back_from_the_others(
 def test_member_whose_disk_is_full_is_not_stopped_since_it_would_not_start_again() -> None:
     reason = wait_reason(cluster_view(TWO, THREE, has_full_disk=True))
     assert (
-        reason
-        == "the data disk of a member is full: free space on that disk [rule: data-disk-full]"
+        reason == "the data disk of a member is full: free space or inodes on that disk"
+        " [rule: data-disk-full]"
     )
 
 
