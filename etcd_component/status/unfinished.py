@@ -162,9 +162,12 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     if found and (ruling.is_refused or not has_quorum):
         problem += f", and {found.loss}"
         back = erased_members.way_back(found, shares_stack=cluster.shares_stack)
+        if ruling.is_refused:
+            # That way finishes the destroy too, but not before the last copy of the data is safe.
+            return Finding(key, problem, back)
         # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
-        first, other = (back, finish) if ruling.is_refused else (finish, back)
-        return Finding(key, problem, first, way_back=other)
+        has_data = found.kept is erased_members.Kept.DATA
+        return Finding(key, problem, finish, way_back=keep if has_data else back)
     if ruling.is_refused:
         return Finding(
             key, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, way_back=finish

@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import DESTROY, UP, Command, steps
 from etcd_component.cli import destroy, inspect
 from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.model.resource_names import root_password
 from etcd_component.observe import adoption
 from etcd_component.plan import erased_members, refused_edits
 from etcd_component.shared.adoption.found import OURS, Access, Installed
@@ -26,9 +27,9 @@ STEPS = ("", "-guard", "-removal-check", "-node", "-agent", "-login", "-origin")
 SNAPSHOT = "final snapshot with the highest revision from /var/backups/etcd/final"
 
 
-def failed_at(model, *seqs):
+def failed_at(model, *seqs, also=()):
     """The state after the guards of these members have failed."""
-    kept = {"etcd-owner", *(f"etcd-{seq}{step}" for seq in seqs for step in STEPS)}
+    kept = {"etcd-owner", *also, *(f"etcd-{seq}{step}" for seq in seqs for step in STEPS)}
 
     def is_deleted(each):
         is_needed = each.name in kept and not each.type.startswith("tls:")
@@ -69,8 +70,18 @@ def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypa
     for text in (str(error), status(state).message, asked, capsys.readouterr().out):
         assert loss in text
         assert way in text
+    assert "to finish it" not in status(state).message
     assert status(state).steps == steps(error.fix)
     assert [each for each in steps(error.fix) if isinstance(each, Command)] == [DESTROY, UP]
+
+
+@pytest.mark.parametrize(("settings", "way"), [({}, SNAPSHOT), ({"rm_data": False}, "to keep the")])
+def test_a_plain_destroy_that_has_cost_the_quorum_has_a_way_back_too(settings, way):
+    finding = status(
+        failed_at(cluster(3, **settings), 3, also=[root_password("etcd", 1), "etcd-certified"])
+    )
+    assert finding.steps == (DESTROY,)
+    assert way in finding.way_back
 
 
 def test_a_whole_cluster_without_credentials_is_to_be_adopted():

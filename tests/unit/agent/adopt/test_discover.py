@@ -305,3 +305,16 @@ def test_a_request_that_cannot_be_read_gets_no_document(proc, capsys, text):
     with pytest.raises(Refusal, match="standard input is not a request"):
         discover.run(SimpleNamespace(stdin=text))
     assert capsys.readouterr().out == ""
+
+
+@pytest.mark.parametrize(("missing", "listed"), [(None, ["etcd-1-T-r2.db"]), ("a disk", [])])
+def test_final_snapshots_are_listed_unless_their_disk_is_missing(
+    missing, listed, monkeypatch, tmp_path, capsys
+):
+    for name in ("etcd-1-T-r2.db", "etcd-1.part"):
+        (tmp_path / name).touch()
+    monkeypatch.setattr(discover, "FINAL_SNAPSHOTS", tmp_path)
+    monkeypatch.setattr(discover, "members", lambda _: [])
+    monkeypatch.setattr(discover.mounts, "missing", lambda *_, **__: missing)
+    discover.run(SimpleNamespace(stdin=""))
+    assert json.loads(capsys.readouterr().out)["final_snapshots"] == listed
