@@ -43,7 +43,7 @@ def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
         evidence = words
     else:
         return
-    limit = "the sysctl fs.file-max" if "in system" in evidence else "LimitNOFILE of etcd's unit"
+    limit = "the sysctl fs.file-max" if "in system" in words else "LimitNOFILE of etcd's unit"
     fix = (
         f"raise {limit} on {name} and restart etcd there, or stop the client that holds too many"
         " connections (`ss -tn` lists them)"
