@@ -111,8 +111,18 @@ def is_change(mine: str, version: str) -> bool:
     return bool(minor_of(mine)) and minor_of(mine) != minor_of(version)
 
 
-def _first_change_to(release: str) -> Remedy:
-    return by_hand(Action.DECIDE, Text("set {etcd_version} to {release} first", release=release))
+def _first_change_to(releases: str, example: str = "") -> Remedy:
+    """`releases` describes those that would do. `example` is one of them, or empty."""
+    first = Text("set {etcd_version} to {releases} first", releases=releases)
+    if not example:
+        return by_hand(Action.DECIDE, first)
+    return Remedy(
+        "{first}, such as {example}, and run {up}; then repeat this edit",
+        first=first,
+        example=example,
+        edit=Edit("etcd_version", example),
+        up=UP,
+    )
 
 
 def skip_objection(begin: str, desired: str) -> Finding | None:
@@ -120,10 +130,13 @@ def skip_objection(begin: str, desired: str) -> Finding | None:
     if follows(begin, desired) or follows(desired, begin):
         return None
     major, minor = numbers(begin)
-    step = 1 if older(begin, desired) else -1
+    between = f"{major}.{minor + (1 if older(begin, desired) else -1)}"
+    is_supported = {between, desired} <= minors.SUPPORTED.keys()
     return Finding(
         "etcd changes by one minor version at a time",
-        _first_change_to(f"a {major}.{minor + step} release"),
+        _first_change_to(
+            f"a {between} release", minors.SUPPORTED[between].tested_release if is_supported else ""
+        ),
     )
 
 
@@ -163,9 +176,11 @@ def objection(change: Change) -> Finding | None:
         return Finding("the members do not report their versions", NO_REMEDY)
     if not set(survey.minors) <= {change.begin, desired}:
         running = " and ".join(survey.minors)
+        releases = sorted((member.version for member in survey.answering), key=numbers)
+        nearest = releases[-1 if change.is_upgrade else 0]
         return Finding(
             f"the members run etcd {running}, so an earlier version change is incomplete",
-            _first_change_to("a release of one of these"),
+            _first_change_to("a release of one of these", nearest),
         )
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:

@@ -33,7 +33,10 @@ def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
     return [str(error) for error in refusals(stack_of(before), [desired], expected_problems)]
 
 
-SKIPPED = "etcd changes by one minor version at a time; set etcd_version to a"
+SKIPPED = (
+    "etcd changes by one minor version at a time; set etcd_version to a 3.6 release first, such as"
+    " 3.6.16, and run `pulumi up`; then repeat this edit"
+)
 
 
 @pytest.mark.parametrize(
@@ -44,8 +47,8 @@ SKIPPED = "etcd changes by one minor version at a time; set etcd_version to a"
         ("3.6.14", "3.7.1", ""),
         ("3.5.35", "3.6.14", ""),
         ("3.7.1", "3.6.14", ""),
-        ("3.5.35", "3.7.1", f"cannot change etcd 3.5.35 to 3.7.1: {SKIPPED} 3.6 release first"),
-        ("3.7.1", "3.5.35", f"cannot change etcd 3.7.1 to 3.5.35: {SKIPPED} 3.6 release first"),
+        ("3.5.35", "3.7.1", f"cannot change etcd 3.5.35 to 3.7.1: {SKIPPED}"),
+        ("3.7.1", "3.5.35", f"cannot change etcd 3.7.1 to 3.5.35: {SKIPPED}"),
         (
             "3.5.31",
             "3.6.14",

@@ -250,7 +250,8 @@ def test_incomplete_version_change_must_be_finished_first(
     )
     assert output == (
         f"the members run etcd {minors}, so an earlier version change is incomplete. Set"
-        " etcd_version to a release of one of these first"
+        f" etcd_version to a release of one of these first, such as {current}, and run `pulumi up`;"
+        " then repeat this edit"
     )
 
 
