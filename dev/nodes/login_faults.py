@@ -42,3 +42,18 @@ def printing_start_file(
         f"if [ -s {file} ]; then sed -i '1i {command}' {file}; else echo '{command}' >{file}; fi"
     )
     return changed(lab, number, insert, f"sed -i 1d {file}; [ -s {file} ] || rm {file}")
+
+
+def close_home(lab: Lab, number: int, user: str) -> None:
+    """Until the next boot, a home is the user's own FUSE mount, which root cannot enter."""
+    # Nor can sshd read the key there.
+    script = f"""set -e
+    timeout 60 apt-get -qq update </dev/null
+    timeout 180 apt-get -qq install -y --no-install-recommends bindfs </dev/null
+    [ -e /dev/fuse ] || mknod -m 666 /dev/fuse c 10 229
+    install -m 644 /home/{user}/.ssh/authorized_keys /etc/ssh/keys
+    echo AuthorizedKeysFile /etc/ssh/keys >/etc/ssh/sshd_config.d/00-keys.conf
+    {_RELOAD}
+    cp -a /home/{user} /srv
+    su {user} -c 'bindfs -n /srv/{user} /home/{user}'"""
+    shell(lab, number, script)

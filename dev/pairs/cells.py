@@ -6,9 +6,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from fnmatch import fnmatchcase
+from itertools import zip_longest
 from random import Random
 
-from dev.pairs.points import POINTS, Point
+from dev.pairs.points import LAST_UPDATE_OF_LOGINS, POINTS, Point
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     DETAILS,
@@ -23,6 +24,24 @@ class Origin(StrEnum):
 
     CREATED = "created"
     ADOPTED = "adopted"
+    PREPARED = "prepared"
+    """Created with a CA for logins by certificate, which it does not allow yet."""
+    LOGINS = "logins"
+    """Created with logins by certificate."""
+
+
+class Fault(StrEnum):
+    """A trouble of one machine, which only a step that names its cause can cure."""
+
+    PEER_PORT_CLOSED = "peer-port-closed"
+    SMALL_MTU = "small-mtu"
+    CUT_OFF = "cut-off"
+    SLOW_DISK = "slow-disk"
+    NO_INODES = "no-inodes"
+    NO_FORWARDING = "no-forwarding"
+    PRINTING_BASHRC = "printing-bashrc"
+    CLOSED_HOME = "closed-home"
+    POWER_CUT = "power-cut"
 
 
 @dataclass(frozen=True)
@@ -32,7 +51,7 @@ class Cell:
     origin: Origin
     half_done: Operation
     point: Point
-    trouble: Trouble | None
+    trouble: Trouble | Fault | None
     then: Operation
 
     def __str__(self) -> str:
@@ -41,7 +60,8 @@ class Cell:
         return f"{self.origin}:{self.half_done.value}@{self.point}{trouble}:{self.then.value}"
 
 
-_AFTER_TROUBLE = {
+_NextSteps = dict[Trouble | Fault, tuple[Operation, ...]]
+_AFTER_TROUBLE: _NextSteps = {
     Trouble.VOTER_AWAY: (Operation.CONTINUE, Operation.REVERT, Operation.DESTROY),
     Trouble.NOSPACE_LIVE: (Operation.RAISE_QUOTA, Operation.CONTINUE, Operation.DEFRAG),
     Trouble.NO_QUORUM: (Operation.CONTINUE, Operation.REVERT),
@@ -54,21 +74,32 @@ _AFTER_TROUBLE = {
 
 With three members, a voter that is away leaves no spare one, so that is no trouble of its own.
 """
-_NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
+_AFTER_FAULT: _NextSteps = {
+    **dict.fromkeys(Fault, (Operation.CONTINUE, Operation.REVERT)),
+    # A repair uploads the agent to the faulty machine, and runs its rollout.
+    **dict.fromkeys(
+        (Fault.PRINTING_BASHRC, Fault.CLOSED_HOME, Fault.POWER_CUT), (Operation.REPAIR,)
+    ),
+}
+_OF_LOGINS = (Operation.CERT_LOGINS, Operation.END_CERT_LOGINS)
+HALF_DONE = (*INTERRUPTIBLE, *_OF_LOGINS)
+_NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE, *Fault)
 """To be caused at all, or to be more than the loss of the cluster."""
 _NEXT_STEPS: Sequence[Operation] = tuple(
     each
     for each in Operation
     if each not in {*DETAILS, Operation.PATCH_RELEASE, Operation.CERT_LOGINS}
 )
-"""The lab has only one release of each minor version, and the saved clusters no CA for logins."""
+"""Those besides `_OF_LOGINS`. The lab has only one release of each minor version."""
 _SHARE_OF_ADOPTED = 0.25
 
 
 def is_possible(cell: Cell) -> bool:
     """Whether the situation can be made, and the next step has a meaning in it."""
     both = {cell.half_done, cell.then}
-    if cell.origin is Origin.CREATED:
+    if cell.origin not in _origins(cell):
+        return False
+    if cell.origin is not Origin.ADOPTED:
         fits = Operation.HAND_BACK not in both and cell.half_done is not Operation.ADOPTION
     else:
         # The last update of a rotation from another tool's CA needs one more edit.
@@ -83,6 +114,18 @@ def is_possible(cell: Cell) -> bool:
     )
 
 
+def _origins(cell: Cell) -> tuple[Origin, ...]:
+    """Those that have the CA and the setting with which its operations begin."""
+    if cell.half_done is Operation.CERT_LOGINS and cell.point.update < LAST_UPDATE_OF_LOGINS:
+        # Another rotation, or the last step, would only be a wrong edit within this one.
+        is_within = cell.then in {Operation.CA_ROTATION, Operation.CERT_LOGINS}
+        return () if is_within else (Origin.CREATED,)
+    for operation in (cell.half_done, cell.then):
+        if operation in _OF_LOGINS:
+            return (Origin.PREPARED if operation is Operation.CERT_LOGINS else Origin.LOGINS,)
+    return Origin.CREATED, Origin.ADOPTED
+
+
 def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
     """Whether the table refuses the pair, which `make test` then covers without nodes."""
     return table.during(half_done, then).is_refused
@@ -90,13 +133,13 @@ def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
 
 def every_cell() -> Iterator[Cell]:
     """All that are possible."""
-    for half_done in INTERRUPTIBLE:
-        for trouble in (None, *_AFTER_TROUBLE):
-            for then in _NEXT_STEPS:
+    for half_done in HALF_DONE:
+        for trouble in (None, *_AFTER_TROUBLE, *_AFTER_FAULT):
+            for then in (*_NEXT_STEPS, *_OF_LOGINS):
                 yield from _variants(half_done, trouble, then)
 
 
-def _variants(half_done: Operation, trouble: Trouble | None, then: Operation) -> list[Cell]:
+def _variants(half_done: Operation, trouble: Trouble | Fault | None, then: Operation) -> list[Cell]:
     cells = (
         Cell(origin, half_done, point, trouble, then)
         for origin in Origin
@@ -110,15 +153,21 @@ def default_set() -> list[Cell]:
 
     The points take turns. The order covers all operations, next steps and troubles early.
     """
-    meetings: list[tuple[Trouble | None, Operation | None]] = [(None, each) for each in _NEXT_STEPS]
-    meetings += [(each, None) for each in _AFTER_TROUBLE]
+    groups = _meet(_NEXT_STEPS, _AFTER_TROUBLE), _meet(_OF_LOGINS, _AFTER_FAULT)
+    return [cell for turn in zip_longest(*groups) for cell in turn if cell]
+
+
+def _meet(next_steps: Sequence[Operation], after: _NextSteps) -> list[Cell]:
+    """Each group has its own turns, so that an addition to one renames no cell of another."""
+    meetings: list[tuple[Trouble | Fault | None, Operation | None]]
+    meetings = [*((None, each) for each in next_steps), *((each, None) for each in after)]
     Random(0).shuffle(meetings)  # noqa: S311 - no secret
     cells = []
     for turn in range(len(meetings)):
-        for number, half_done in enumerate(INTERRUPTIBLE):
+        for number, half_done in enumerate(HALF_DONE):
             trouble, then = meetings[(turn + 2 * number) % len(meetings)]
             if trouble:
-                then = _AFTER_TROUBLE[trouble][number % len(_AFTER_TROUBLE[trouble])]
+                then = after[trouble][number % len(after[trouble])]
             assert then
             if trouble or not is_refused_at_once(half_done, then):
                 cells += _one_of(_variants(half_done, trouble, then), turn)
@@ -130,8 +179,9 @@ def _one_of(variants: Sequence[Cell], turn: int) -> list[Cell]:
     if not variants:
         return []
     is_adopted = Random(str(variants[0])).random() < _SHARE_OF_ADOPTED  # noqa: S311 - no secret
-    origin = Origin.ADOPTED if is_adopted else Origin.CREATED
-    preferred = [cell for cell in variants if cell.origin is origin] or variants
+    preferred = [
+        cell for cell in variants if (cell.origin is Origin.ADOPTED) == is_adopted
+    ] or variants
     return [preferred[turn % len(preferred)]]
 
 

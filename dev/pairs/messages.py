@@ -1,15 +1,17 @@
 """Reads remedies from what the product prints. Pure.
 
-The status has its steps as values. An error of an update has only words, of which the usual
-phrases are known here.
+The status has the steps of its closing Fix as values. An error of an update has only words, of
+which the usual phrases are known here.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
+
+import yaml
 
 from dev.walk import advice
 from etcd_component.advice.remedy import DESTROY, UP, Action, Change, Command, Edit, Manual, Step
@@ -19,31 +21,70 @@ Remedy = tuple[Step, ...]
 
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 REMOVE_MEMBER = Manual(Action.OTHER, "remove the members that are down")
-_PHRASES: Mapping[str, Remedy] = {
-    r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's": (UNDO, UP),
-    r"or restore its line|Set etcd_restore .* again|for the restore, or change": (UNDO, UP),
-    r"[Ss]tart the members? that": (Manual(Action.START_MACHINE, "start them"),),
-    r"if its data is lost, remove its member": (REMOVE_MEMBER, UP),
-    r"[Ff]ree (some )?space on": (Manual(Action.FREE_DISK, "free space"),),
-    r"with --skip-unreachable": (Command(f"{DESTROY.line} --skip-unreachable"),),
+_INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.REFER.value}
+_INSTANCE = r"(etcd-\d+)\b(?:(?!etcd-\d).)*?"
+"""The instance that is named last before a phrase."""
+_SETTING = r"(etcd_(?:version|quota|ca_\w+)): (\[.*?\]|\w+(?:\.\w+)*)"
+_WARNING = re.compile(r"^( *)warning: .*(\n\1 .*)*", re.MULTILINE)
+
+
+def _settings(match: re.Match[str]) -> Remedy:
+    """The edits and updates of a way, in the order of its words."""
+    steps: list[Step] = []
+    for name, value, deleted in re.findall(
+        rf"{_SETTING}|this edit, without (.*?),|`pulumi up`", match[0]
+    ):
+        if name:
+            parsed = yaml.safe_load(value)
+            steps.append(Edit(name, tuple(parsed) if isinstance(parsed, list) else parsed))
+        else:
+            steps += [Edit(each, Change.DELETE) for each in re.findall(r"etcd_\w+", deleted)] or [
+                UP
+            ]
+    return (*steps,) if steps[-1] == UP else (*steps, UP)
+
+
+_CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
+    r"\b[Uu]ndo (this|the|that) (edit|change)": lambda _: (UNDO, UP),
+    r"delete this instance's|Set etcd_restore .* again": lambda _: (UNDO, UP),
+    rf"\b[Ss]et {_SETTING}.*?(?=\. | error: |$)": _settings,
+    r"et etcd_version to [^,]* first, such as ([\d.]+)": lambda match: (
+        Edit("etcd_version", match[1]),
+        UP,
+    ),
+    rf"{_INSTANCE}Delete etcd_lost": lambda match: (Edit("etcd_lost", Change.DELETE, match[1]), UP),
+    r"with --skip-unreachable": lambda _: (Command(f"{DESTROY.line} --skip-unreachable"),),
+    rf"{_INSTANCE}To let it join again, raise etcd_rejoin": lambda match: (
+        Edit("etcd_rejoin", Change.RAISE, match[1]),
+        UP,
+    ),
 }
-_COUNTER = r"(etcd-\d+)\b(?:(?!etcd-\d).)*?(?:[Rr]aise|[Ss]et) `?(etcd_(?:repair|rejoin))"
+_CURES: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
+    r"[Ss]tart the members? that": lambda match: (Manual(Action.START_MACHINE, match[0]),),
+    r"if its data is lost, remove its member": lambda _: (REMOVE_MEMBER, UP),
+    r"[Ff]ree (some )?space on": lambda match: (Manual(Action.FREE_DISK, match[0]),),
+    rf"{_INSTANCE}(?:[Rr]aise|[Ss]et) `?(etcd_(?:repair|rejoin))": lambda match: (
+        Edit(match[2], Change.RAISE, match[1]),
+        UP,
+    ),
+}
 
 
-def in_status(text: str) -> list[Remedy]:
-    """The remedy of each problem in the output of `etcd-cluster status --json`."""
-    remedies = (_with_update(tuple(map(_step, each["steps"]))) for each in _findings(text))
-    return [*dict.fromkeys(filter(None, remedies))]
+def closing_fix(text: str) -> Remedy:
+    """The Fix in the output of `etcd-cluster status --json`, without steps that change nothing."""
+    steps = (step for cluster in _clusters(text) for step in cluster["fix"])
+    return tuple(_step(each) for each in steps if each.get("action") not in _INDEFINITE)
 
 
 def problems(text: str) -> tuple[str, ...]:
     """The keys of the problems in that output, each with its member."""
-    return tuple(sorted(f"{each['member']} {each['key']}".strip() for each in _findings(text)))
+    found = (each for cluster in _clusters(text) for each in cluster["findings"])
+    names = (f"{each['member']} {each['key']}".strip() for each in found if not each["note"])
+    return tuple(sorted(names))
 
 
-def _findings(text: str) -> list[dict[str, Any]]:
-    clusters = json.loads(text).get("clusters", ()) if text.startswith("{") else ()
-    return [each for cluster in clusters for each in cluster["findings"] if not each["note"]]
+def _clusters(text: str) -> list[dict[str, Any]]:
+    return [*json.loads(text).get("clusters", ())] if text.startswith("{") else []
 
 
 def _step(fields: Mapping[str, Any]) -> Step:
@@ -55,44 +96,32 @@ def _step(fields: Mapping[str, Any]) -> Step:
     return Manual(Action(fields["action"]), fields["words"], fields["instance"])
 
 
-def _with_update(steps: Remedy) -> Remedy:
-    """An edit takes effect with an update, which goes without saying."""
-    needs_update = any(isinstance(step, Edit) for step in steps) and UP not in steps
-    return (*steps, UP) if needs_update else steps
-
-
 def errors_of(text: str) -> str:
-    """What a failed command says about its failure, in one line."""
-    return " ".join(text.rpartition("Diagnostics:")[2].split())
+    """What a failed command says about its failure, in one line and without its warnings."""
+    return " ".join(_WARNING.sub("", text.rpartition("Diagnostics:")[2]).split())
 
 
-def in_error(text: str) -> list[Remedy]:
-    """The remedies in the output of a failed command, except that of running it again."""
-    words = errors_of(text)
-    found = [
-        (match.start(), remedy)
-        for phrase, remedy in _PHRASES.items()
-        if (match := re.search(phrase, words))
-    ]
-    found += [
-        (match.end(), (Edit(match[2], Change.RAISE, match[1]), UP))
-        for match in re.finditer(_COUNTER, words)
-    ]
-    remedies = [remedy for _, remedy in sorted(found, key=lambda each: each[0])]
-    return [*dict.fromkeys([*remedies, *_for_space(words)])]
+def correction(error: str) -> Remedy:
+    """How a refused edit or command is to be changed; empty if its error does not say."""
+    return next(_phrases(_CORRECTIONS, error), ())
 
 
-def _for_space(words: str) -> Iterator[Remedy]:
-    if cure := advice.for_space(words, raises_quota=True):
-        command = Command(" ".join(["etcd-cluster", *cure.command]))
-        if cure.raises_quota:
-            yield Edit("etcd_quota", Change.RAISE), UP, command
-        elif cure.prefix:
-            yield Manual(Action.DELETE_KEYS, "delete keys"), command
-        else:
-            yield (command,)
+def cure(error: str) -> Remedy:
+    """The first cure of a trouble in an error; empty if it has none."""
+    return next(_phrases(_CURES, error), ()) or _for_space(error)
 
 
-def advises_update(text: str) -> bool:
-    """Whether a failed command says to run `pulumi up`."""
-    return bool(re.search(r"`pulumi up`|etcd-cluster up", errors_of(text)))
+def _phrases(
+    known: Mapping[str, Callable[[re.Match[str]], Remedy]], words: str
+) -> Iterator[Remedy]:
+    matches = filter(None, (re.search(phrase, words) for phrase in known))
+    return (known[each.re.pattern](each) for each in sorted(matches, key=re.Match.end))
+
+
+def _for_space(words: str) -> Remedy:
+    if not (found := advice.for_space(words, raises_quota=True)):
+        return ()
+    command = Command(" ".join(["etcd-cluster", *found.command]))
+    if found.raises_quota:
+        return Edit("etcd_quota", Change.RAISE), UP, command
+    return (Manual(Action.DELETE_KEYS, "delete keys"), command) if found.prefix else (command,)

@@ -2,159 +2,118 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import dataclass
+from functools import partial
+
 from dev.driver.run import Outcome
-from dev.pairs import messages, troubles
-from dev.pairs.messages import REMOVE_MEMBER, UNDO, Remedy
-from dev.pairs.operations import raised_quota
+from dev.pairs import messages, steps, troubles
+from dev.pairs.faults import Injected
+from dev.pairs.messages import Remedy
 from dev.pairs.scene import Scene
-from dev.walk.invariants import ADVICE, Violation
-from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Step
+from dev.walk.invariants import ADVICE, Violation, eventually
+from etcd_component.advice.remedy import UP
 
 ROUNDS = 5
 """How many remedies a person tries before giving up."""
-_COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
-_VARS = {"etcd_quota", "etcd_cert_generation", "etcd_version"}
-_BY_HAND = (Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM, Action.USE_FORMER_TOOL)
+PATIENCE = 20
+"""Seconds in which a cure must show in the status."""
+_MEASURED = "for live data|of that is history"
+"""What a defragmentation says that has left the database full."""
+
+
+@dataclass(frozen=True)
+class _Advice:
+    """What the messages say at one moment."""
+
+    own: Remedy = ()
+    """The remedy of a refusal that no status can foresee."""
+    fix: Remedy = ()
+    """The closing Fix of the status."""
+    repeats: bool = False
+    """Whether nothing is wrong, except that the cell's own update has not succeeded yet."""
+
+    @property
+    def steps(self) -> Remedy:
+        return self.own or self.fix or ((UP,) if self.repeats else ())
+
+    def excuses_failure(self, *, has_own_remedy: bool) -> bool:
+        """The Fix may meet a refused edit, and a corrected edit the trouble that the Fix is for."""
+        if self.own:
+            return not has_own_remedy and self.fix not in {(), (UP,)}
+        return has_own_remedy or not self.fix
 
 
 class OnCall:
-    """Follows the messages of one cell."""
+    """Follows the closing Fix of the status, or the remedy of a refused edit, and nothing else."""
 
-    def __init__(self, scene: Scene) -> None:
+    def __init__(self, scene: Scene, fault: Injected) -> None:
         """Nothing is tried yet."""
-        self._scene = scene
-        self._tried: set[tuple[object, Remedy]] = set()
-        self.rounds = 0
-        self.guesses = 0
-        """How often an edit was undone although no known phrase has said so."""
+        self._scene, self._fault = scene, fault
+        self._tried: list[object] = []
+        self._advice = _Advice()
+
+    @property
+    def rounds(self) -> int:
+        """How many remedies were followed."""
+        return len(self._tried)
 
     def follow(self, outcome: Outcome) -> None:
         """Go on from the outcome of the next step. Raises Violation."""
         scene = self._scene
         while not scene.story.is_destroyed:
-            scene.settle()
-            status = scene.status()
-            if not status.status and scene.story.is_applied:
+            scene.settle(without=self._fault.unserving)
+            eventually(partial(self._read_advice, outcome), PATIENCE)
+            if not self._advice.steps:
                 return
-            remedy = self._choose(outcome, status) if self.rounds < ROUNDS else None
-            if remedy is None:
-                error = messages.errors_of(outcome.text)[:600] if outcome.status else "no error"
-                raise Violation(
-                    ADVICE, f"after {self.rounds} rounds {messages.problems(status.text)}; {error}"
-                )
-            self.rounds += 1
-            scene.note(f"round {self.rounds}: {remedy}")
-            outcome = Outcome(0, "")
-            for step in remedy:
-                if (outcome := self._take(step)).status:
-                    break
+            scene.note(f"round {self.rounds}: {self._advice.steps}")
+            outcome = self._take_steps()
         if "make room first" in " ".join(scene.log[-1].split()):
             troubles.make_room(scene)  # The former tool has a cluster that takes no writes.
 
-    def _choose(self, outcome: Outcome, status: Outcome) -> Remedy | None:
-        """The first remedy that has not failed in this situation; a plain update comes last."""
-        scene = self._scene
-        remedies = messages.in_error(outcome.text) if outcome.status else []
-        remedies += messages.in_status(status.text)
-        remedies.sort(key=lambda remedy: (not _makes_room(remedy), remedy == (UP,)))
-        if not scene.story.is_applied or (outcome.status and messages.advises_update(outcome.text)):
-            remedies.append((UP,))
-        for remedy in remedies:
-            # Only a plain update is worth another try just because the inventory has changed.
-            situation = messages.problems(status.text), remedy == (UP,) and repr(scene.cluster)
-            if all(map(self._can_take, remedy)) and (situation, remedy) not in self._tried:
-                self._tried.add((situation, remedy))
-                return remedy
-        if outcome.status and self._can_take(UNDO):
-            self.guesses += 1
-            return UNDO, UP
-        return None
+    def _own_remedy(self, outcome: Outcome) -> Remedy:
+        """No status sees the edited inventory, an upload, or what fills a database."""
+        if not outcome.status:
+            return ()
+        words = messages.errors_of(outcome.text)
+        if cure := self._fault.cure_in(words):
+            return cure, UP
+        return messages.cure(words) if re.search(_MEASURED, words) else messages.correction(words)
 
-    def _can_take(self, step: Step) -> bool:
-        """No machine is gone for good, so only a member that the status names is given up."""
-        scene = self._scene
-        if isinstance(step, Edit):
-            if step.parameter in _COUNTERS:
-                return _seq(step) in scene.cluster.members
-            return bool(step.instance) if step.parameter == "etcd_lost" else step.parameter in _VARS
-        if isinstance(step, Command):
-            if step.instance:
-                return scene.machine_of(_seq(step)) in scene.machines.running
-            if "destroy" in step.line:
-                story = scene.story
-                return story.asked_destroy or story.asked_hand_back or story.stays_with_former_tool
-            return step == UP or step.line.startswith("etcd-cluster defrag")
-        if step.action is Action.START_MACHINE:
-            return bool(self._machines_that_are_off())
-        if step.action is Action.UNDO_EDIT:
-            return len(scene.story.inventories) > 1
-        return step.action in _BY_HAND or step == REMOVE_MEMBER
+    def _read_advice(self, outcome: Outcome) -> None:
+        """Begin the next round, unless all is well. Raises Violation if advice leads nowhere."""
+        scene, status = self._scene, self._scene.status()
+        error = messages.errors_of(outcome.text) if outcome.status else "no error"
+        problems = messages.problems(status.text)
+        # Before an adoption the state has no cluster, so only the refusal knows of a trouble.
+        fix = messages.closing_fix(status.text) if problems else messages.cure(error)
+        self._advice = _Advice(
+            self._own_remedy(outcome), fix, not (problems or scene.story.is_applied)
+        )
+        remedy = self._advice.steps
+        if not status.status:
+            self._fault.require_harmless()
+            if not remedy:
+                return
+        seen = f"after {self.rounds} rounds {problems}; {error[:600]}"
+        if not remedy:
+            raise Violation(ADVICE, f"no step is advised {seen}")
+        attempt = problems, remedy, scene.cluster
+        if attempt in self._tried or self.rounds == ROUNDS:
+            raise Violation(ADVICE, f"{remedy} leads nowhere {seen}")
+        for step in remedy:
+            if not (self._fault.is_cured_by(step) or steps.can_take(scene, step)):
+                raise Violation(ADVICE, f"{step} cures nothing here, {seen}")
+        self._tried.append(attempt)
 
-    def _machines_that_are_off(self) -> set[int]:
-        scene = self._scene
-        return {*map(scene.machine_of, scene.cluster.hosts)} - {*scene.machines.running}
-
-    def _take(self, step: Step) -> Outcome:
-        scene = self._scene
-        if isinstance(step, Edit):
-            self._edit(step)
-        elif isinstance(step, Manual):
-            self._by_hand(step)
-        elif step == UP:
-            return scene.up()
-        elif step.instance:
-            return scene.shell(_seq(step), step.line)
-        else:
-            _, name, *options = step.line.split()
-            if name != "destroy":
-                return scene.command(name, *options)
-            story = scene.story
-            story.stays_with_former_tool |= story.asked_hand_back and not story.asked_destroy
-            return scene.destroy(*options)
+    def _take_steps(self) -> Outcome:
+        """Returns the outcome of a step that has failed, if that is excused. Raises Violation."""
+        for step in self._advice.steps:
+            if self._fault.is_cured_by(step):
+                self._fault.cure()
+            elif (outcome := steps.take(self._scene, step)).status:
+                if self._advice.excuses_failure(has_own_remedy=bool(self._own_remedy(outcome))):
+                    return outcome
+                error = messages.errors_of(outcome.text)[:600]
+                raise Violation(ADVICE, f"{step} was advised, and has failed: {error}")
         return Outcome(0, "")
-
-    def _edit(self, edit: Edit) -> None:
-        cluster = self._scene.cluster
-        if counter := _COUNTERS.get(edit.parameter):
-            raised = getattr(cluster.hosts[_seq(edit)], counter) + 1
-            value = raised if edit.value is Change.RAISE else edit.value
-            cluster = cluster.changing(_seq(edit), **{counter: value})
-        elif edit.parameter == "etcd_lost":
-            cluster = cluster.changing(_seq(edit), lost=True)
-        elif edit.parameter == "etcd_version":
-            cluster = cluster.using(etcd_version=edit.value)
-        elif edit.parameter == "etcd_quota":
-            cluster = raised_quota(cluster)
-        else:
-            cluster = cluster.using(
-                **{edit.parameter: cluster.variables.get(edit.parameter, 1) + 1}
-            )
-        self._scene.edit(cluster)
-
-    def _by_hand(self, step: Manual) -> None:
-        scene, action = self._scene, step.action
-        if action is Action.START_MACHINE:
-            scene.machines.start(self._machines_that_are_off())
-            scene.settle()
-        elif action is Action.FREE_DISK:
-            troubles.free_disks(scene)
-        elif action is Action.DELETE_KEYS:
-            troubles.delete_large(scene)
-        elif action is REMOVE_MEMBER.action:
-            troubles.remove_silent_members(scene)
-        elif action is Action.MAKE_ROOM:
-            troubles.make_room(scene)
-        elif action is Action.USE_FORMER_TOOL:
-            troubles.add_with_former_tool(scene, _seq(step))
-        else:
-            scene.undo()
-
-
-def _makes_room(remedy: Remedy) -> bool:
-    """Nobody hands a cluster over while it takes no writes."""
-    return isinstance(remedy[0], Manual) and remedy[0].action is Action.MAKE_ROOM
-
-
-def _seq(step: Step) -> int:
-    """The number of a step's instance; 0 without one."""
-    return int(step.instance.rpartition("-")[2] or 0)

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from dev.driver.run import Outcome
 from dev.lab.releases import DEFAULT, beside_default
-from dev.pairs import troubles
+from dev.pairs import cert_logins, troubles
 from dev.pairs.machines import MOVED
 from dev.pairs.plugin import STOPPED
 from dev.pairs.points import Point
@@ -46,13 +46,9 @@ def raised_quota(cluster: Cluster) -> Cluster:
 
 def _rotate_ca(scene: Scene, stop: Point | None) -> Outcome:
     old, new = ("external", 1) if scene.story.is_foreign else (1, 2)
-    edits = (([old, new], old), ([old, new], new), ([new], new))[: stop.update if stop else 1]
-    for number, (trusted, signing) in enumerate(edits, start=1):
-        scene.edit(scene.cluster.using(etcd_ca_trusted=trusted, etcd_ca_signing=signing))
-        outcome = scene.up(stop if number == len(edits) else None)
-        if outcome.status:
-            break
-    return outcome
+    steps = (([old, new], old), ([old, new], new), ([new], new))[: stop.update if stop else 1]
+    edits = [{"etcd_ca_trusted": trusted, "etcd_ca_signing": signing} for trusted, signing in steps]
+    return scene.up_with_each(edits, stop)
 
 
 def _rejoin(scene: Scene, stop: Point | None) -> Outcome:
@@ -134,6 +130,8 @@ OPERATIONS: Mapping[Operation, Do] = {
     Operation.HAND_BACK: _hand_back,
     Operation.DEFRAG: _defragment,
     Operation.DESTROY: lambda scene, stop: scene.destroy(stop=stop),
+    Operation.CERT_LOGINS: cert_logins.begin,
+    Operation.END_CERT_LOGINS: _update(cert_logins.ended),
     Operation.RAISE_QUOTA: _update(raised_quota),
     Operation.REMOVE_LOST: _remove_lost,
     Operation.REPAIR: _update(

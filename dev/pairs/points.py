@@ -20,11 +20,14 @@ class Point:
     serves: bool = True
     """Whether the cluster is sure to have a quorum there."""
     update: int = 1
-    """Which update of a CA rotation it belongs to."""
+    """Which update of a CA rotation, or of the way to certificate logins, it belongs to."""
 
     def __str__(self) -> str:
         return f"{self.when}-{self.step}" + (f"-{self.update}" if self.update > 1 else "")
 
+
+LAST_UPDATE_OF_LOGINS = 4
+"""It allows logins by certificate. The three before it rotate the CA."""
 
 _VERSION_CHANGE = (
     Point("before", "etcd-2-rollout"),
@@ -104,5 +107,16 @@ POINTS: Mapping[Operation, tuple[Point, ...]] = {
         Point("before", "etcd-2-guard"),
         Point("before", "etcd-2-node", serves=False),
         Point("after", "etcd-2-node", serves=False),
+    ),
+    Operation.CERT_LOGINS: (
+        Point("before", "etcd-2-rollout", update=LAST_UPDATE_OF_LOGINS),
+        Point("before", "etcd-2-tls", update=2),
+        Point("after", "etcd-access", update=LAST_UPDATE_OF_LOGINS),
+        Point("before", "etcd-2-rollout"),
+        Point("after", "etcd-1-rollout", update=3),
+    ),
+    Operation.END_CERT_LOGINS: (
+        Point("before", "etcd-2-rollout"),
+        Point("after", "etcd-3-rollout"),
     ),
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 
 HARNESS = "the cell could not be run"
@@ -22,8 +22,6 @@ class Result:
     details: str
     rounds: int
     """How many remedies were followed."""
-    guesses: int
-    """How many of them no known phrase had advised."""
     seconds: int
     commit: str = ""
 
@@ -39,20 +37,24 @@ def append(file: Path, result: Result) -> None:
 
 
 def read(file: Path) -> dict[str, Result]:
-    """The last result of each cell; none without the file."""
+    """The last result of each cell; none without the file. Lines of another format are ignored."""
     lines = map(json.loads, file.read_text().splitlines() if file.exists() else ())
-    return {each["cell"]: Result(**each | {"causes": tuple(each["causes"])}) for each in lines}
+    names = {each.name for each in fields(Result)}
+    return {
+        each["cell"]: Result(**each | {"causes": tuple(each["causes"])})
+        for each in lines
+        if each.keys() == names
+    }
 
 
 def summary(names: Sequence[str], results: Mapping[str, Result]) -> Iterator[str]:
     """Lines with the counts of these cells, and with those that failed."""
     run = [results[name] for name in names if name in results]
     failed = [each for each in run if each.causes]
-    guessed = sum(bool(each.guesses) for each in run if not each.causes)
     yield from (f"failed: {each.cell}: {', '.join(dict.fromkeys(each.causes))}" for each in failed)
     yield (
-        f"{len(names)} cells: {len(run) - len(failed)} passed ({guessed} by undoing an edit without"
-        f" advice), {len(failed)} failed, {len(names) - len(run)} not run"
+        f"{len(names)} cells: {len(run) - len(failed)} passed, {len(failed)} failed,"
+        f" {len(names) - len(run)} not run"
     )
     causes = Counter(cause for each in failed for cause in dict.fromkeys(each.causes))
     yield from (f"{count:5} {cause}" for cause, count in causes.most_common())

@@ -5,7 +5,8 @@ from __future__ import annotations
 import shutil
 import time
 import traceback
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -14,8 +15,8 @@ from dev.driver.run import Outcome
 from dev.lab import Lab, LabError
 from dev.nodes import foreign
 from dev.nodes.inspection import process
-from dev.pairs import history, operations, previews, troubles
-from dev.pairs.cells import Cell, Origin
+from dev.pairs import cert_logins, faults, history, operations, previews, troubles
+from dev.pairs.cells import Cell, Fault, Origin
 from dev.pairs.on_call import OnCall
 from dev.pairs.operations import FIRST, OPERATIONS, SIZE, VERSION
 from dev.pairs.plugin import STOPPED
@@ -25,8 +26,14 @@ from dev.pairs.scene import Saved, Scene
 from dev.walk import invariants, remains
 from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, eventually, require
+from dev.walk.model import Variables
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.operations.operations import Operation
+
+_CREATED_WITH: dict[Origin, Variables] = {
+    Origin.PREPARED: cert_logins.PREPARED,
+    Origin.LOGINS: cert_logins.ALLOWED,
+}
 
 
 class Runner:
@@ -42,16 +49,15 @@ class Runner:
     def run(self, cell: Cell) -> Result:
         """Run a cell. Whatever goes wrong in it is part of the result."""
         scene, begun = self._scene, time.monotonic()
-        on_call, violations = OnCall(scene), []
+        fault = faults.Injected(scene)
+        on_call, violations = OnCall(scene, fault), []
         try:
             self._interrupt(cell)
-            with scene.writing():
-                if cell.trouble:
-                    scene.note(f"trouble: {cell.trouble.value}")
-                    troubles.TROUBLES[cell.trouble](scene)
+            with scene.writing(), self._troubled(cell, fault):
                 outcome, untruths = self._take_next_step(cell)
                 violations += [Violation(previews.TRUTH, each) for each in untruths]
                 troubles.correct_clock(scene)
+                fault.after_next_step()
                 on_call.follow(outcome)
             self._check_end()
         except Violation as violation:
@@ -70,7 +76,6 @@ class Runner:
             tuple(each.invariant for each in violations),
             " | ".join(" ".join(str(each).split())[:800] for each in violations),
             on_call.rounds,
-            on_call.guesses,
             round(time.monotonic() - begun),
         )
 
@@ -98,28 +103,44 @@ class Runner:
         scene.settle()
 
     def _interrupt(self, cell: Cell) -> None:
-        scene = self._scene
+        scene, create = self._scene, partial(self._create, cell.origin)
         if cell.half_done is Operation.CREATE:
-            created = self._ensure("created", self._create)[0]
+            created = self._ensure(cell.origin, create)[0]
             self._boot("blank")
+            scene.story.inventories = [*created.story.inventories]
             scene.story.snapshot = created.story.snapshot
         elif cell.half_done is Operation.ADOPTION:
             self._boot("foreign", self._build_foreign)
         elif cell.origin is Origin.ADOPTED:
             self._boot("adopted", self._adopt)
         else:
-            self._boot("created", self._create)
+            self._boot(cell.origin, create)
         with scene.writing():
             outcome = OPERATIONS[cell.half_done](scene, cell.point)
         assert STOPPED in outcome.text, f"{cell.half_done.value} has not reached {cell.point}"
         scene.settle()
 
-    def _create(self) -> None:
+    @contextmanager
+    def _troubled(self, cell: Cell, fault: faults.Injected) -> Iterator[None]:
+        """A fault must not outlast its cell: the saved disks do not reset the network."""
+        if cell.trouble:
+            self._scene.note(f"trouble: {cell.trouble.value}")
+        if isinstance(cell.trouble, Fault):
+            fault.begin(faults.KINDS[cell.trouble])
+        elif cell.trouble:
+            troubles.TROUBLES[cell.trouble](self._scene)
+        try:
+            yield
+        finally:
+            fault.cure()
+
+    def _create(self, origin: Origin) -> None:
         scene = self._scene
         self._boot("blank")
+        scene.story.inventories = [FIRST.using(**_CREATED_WITH.get(origin, {}))]
         assert not scene.up().status, "the cluster was not created"
         scene.site.log_in()
-        self._take_snapshot("created")
+        self._take_snapshot(origin)
 
     def _build_foreign(self) -> None:
         scene, site = self._scene, self._scene.site
@@ -191,6 +212,7 @@ class Runner:
             eventually(lambda: invariants.is_healthy(site), 20)
             eventually(lambda: invariants.members_are(site, scene.cluster), 5)
             self._check_data(map(scene.machine_of, scene.cluster.members))
+            cert_logins.check(scene)
             if not previews.is_empty(preview := scene.preview()):
                 raise Violation("empty preview", preview.text)
         elif story.stays_with_former_tool:

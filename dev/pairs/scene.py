@@ -7,7 +7,7 @@ import itertools
 import json
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -24,7 +24,7 @@ from dev.pairs.machines import MOVED, SHORT_WAITS, Disks, Machines
 from dev.pairs.members import Members
 from dev.pairs.points import Point
 from dev.walk.damage import number_of
-from dev.walk.model import Cluster
+from dev.walk.model import Cluster, Variables
 from dev.walk.site import Site
 from etcd_component.model import resource_names
 
@@ -122,14 +122,14 @@ class Scene:
         for file, text in saved.files.items():
             file.write_text(text)
 
-    def settle(self) -> dict[int, int]:
+    def settle(self, without: Collection[int] = ()) -> dict[int, int]:
         """Wait until each etcd that runs serves, or cannot be expected to; `Members.serving`."""
         begun = time.monotonic()
         enabled = "etc/systemd/system/multi-user.target.wants/etcd.service"
         expected = {
             each
             for each in self.machines.running
-            if (self.machines.root(each) / enabled).is_symlink()
+            if each not in without and (self.machines.root(each) / enabled).is_symlink()
         }
         while not expected <= (serving := self.members.serving()).keys():
             waited = time.monotonic() - begun
@@ -205,6 +205,15 @@ class Scene:
         self._learn_passwords()
         return self.logged("pulumi up", outcome)
 
+    def up_with_each(self, edits: Sequence[Variables], stop: Point | None) -> Outcome:
+        """An update for each edit, until one fails; with `stop`, the last one fails there."""
+        for number, edit in enumerate(edits, start=1):
+            self.edit(self.cluster.using(**edit))
+            outcome = self.up(stop if number == len(edits) else None)
+            if outcome.status:
+                break
+        return outcome
+
     def destroy(self, *options: str, stop: Point | None = None) -> Outcome:
         """`etcd-cluster destroy`; with `stop`, it fails there."""
         with self._stopping(stop):
@@ -225,12 +234,15 @@ class Scene:
         return self.logged(f"etcd-cluster {' '.join(argv)}", self.site.stack.attempt(*argv))
 
     def status(self) -> Outcome:
-        """`etcd-cluster status --json`. The log gets verdict and findings only."""
+        """`etcd-cluster status --json`. The log gets verdict, findings and Fix only."""
+        # The commands of the Fix name the stack unless it is the selected one.
+        self.site.stack.environment["PULUMI_STACK"] = self.site.stack.name
         outcome = self.site.stack.status("--json")
         text = outcome.text
         if text.startswith("{"):
             text = "\n".join(
-                f"{each['verdict']}\n" + "\n".join(map(json.dumps, each["findings"]))
+                f"{each['verdict']}\n"
+                + "\n".join(map(json.dumps, [*each["findings"], each["fix"]]))
                 for each in json.loads(text).get("clusters", ())
             )
         self.note(f"$ etcd-cluster status --json: exit {outcome.status}", text or outcome.text)

@@ -6,8 +6,10 @@ import contextlib
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
+import yaml
+
 from dev.clients.gateway import encoded, prefix_range
-from dev.pairs import plugin
+from dev.pairs import cert_logins, plugin
 from dev.pairs.scene import Scene
 from dev.walk import faults
 from dev.walk.damage import number_of
@@ -99,10 +101,17 @@ def _lose_state(scene: Scene) -> None:
         "etcd_quota": scene.cluster.variables["etcd_quota"],
         "etcd_adopt": f"{cluster_id:x}",
         **({"etcd_pigsty_paths": True} if story.is_foreign else {}),
+        **(cert_logins.ALLOWED if _has_cert_logins(scene, seqs) else {}),
     }
     hosts = {seq: Host(nodes[seq]) for seq in seqs}
     story.inventories = [replace(scene.cluster, hosts=hosts, variables=variables, restores=0)]
     story.is_applied = False
+
+
+def _has_cert_logins(scene: Scene, seqs: Iterable[int]) -> bool:
+    files = (scene.machines.root(scene.machine_of(seq)) / "etc/etcd/etcd/etcd.yaml" for seq in seqs)
+    configurations = (yaml.safe_load(file.read_text()) for file in files if file.exists())
+    return any(each["client-transport-security"]["client-cert-auth"] for each in configurations)
 
 
 def remove_silent_members(scene: Scene) -> None:

@@ -3,54 +3,57 @@
 import pytest
 
 from dev.pairs import cells
-from dev.pairs.cells import Origin
+from dev.pairs.cells import HALF_DONE, Fault, Origin
+from dev.pairs.faults import KINDS
 from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
-from etcd_component.shared.operations.operations import DETAILS, INTERRUPTIBLE, Operation, Trouble
+from etcd_component.shared.operations.operations import DETAILS, Operation, Trouble
 from tests.live.test_pairs import SAMPLE
 
 DEFAULT = cells.default_set()
+EVERY = [*cells.every_cell()]
 
 
-@pytest.mark.parametrize("half_done", INTERRUPTIBLE)
+@pytest.mark.parametrize("half_done", HALF_DONE)
 def test_half_done_operation_meets_each_other_one_that_is_not_refused(half_done):
     met = {cell.then for cell in DEFAULT if cell.half_done is half_done and not cell.trouble}
     # A cluster exists already, and only a lost state leads to its adoption. The lab has no
     # other patch release.
     meaningless = {
         half_done,
-        *DETAILS,
+        *{*DETAILS} - {Operation.END_CERT_LOGINS},
         Operation.CREATE,
         Operation.ADOPTION,
         Operation.PATCH_RELEASE,
-        Operation.CERT_LOGINS,
     }
-    if half_done is Operation.CREATE:
+    logins = {Operation.CERT_LOGINS, Operation.END_CERT_LOGINS}
+    if half_done in {Operation.ADOPTION, Operation.HAND_BACK}:
+        meaningless |= logins  # Pigsty's CA is not made for them.
+    if half_done in {Operation.CREATE, *logins}:
         meaningless.add(Operation.HAND_BACK)
     refused = {then for then in Operation if cells.is_refused_at_once(half_done, then)}
     assert met == set(Operation) - meaningless - refused
 
 
-@pytest.mark.parametrize("half_done", INTERRUPTIBLE)
+@pytest.mark.parametrize("half_done", HALF_DONE)
 def test_half_done_operation_meets_each_trouble_and_stops_at_each_point(half_done):
     own = [cell for cell in DEFAULT if cell.half_done is half_done]
-    assert {cell.trouble for cell in own} == {None, *Trouble} - {Trouble.NO_SPARE_VOTER}
+    assert {cell.trouble for cell in own} == {None, *TROUBLES, *Fault}
     assert {cell.point for cell in own} == {*POINTS[half_done]}
 
 
 def test_first_cells_cover_every_operation_trouble_and_origin():
-    first = DEFAULT[:40]
-    assert {cell.half_done for cell in first} == {*INTERRUPTIBLE}
-    assert {cell.trouble for cell in first} == {None, *TROUBLES}
+    first = DEFAULT[:80]
+    assert {cell.half_done for cell in first} == {*HALF_DONE}
+    assert {cell.trouble for cell in first} == {None, *TROUBLES, *KINDS}
     assert {cell.origin for cell in first} == {*Origin}
 
 
 def test_every_cell_has_its_own_name_and_can_be_carried_out():
-    every = [*cells.every_cell()]
-    assert len({*map(str, every)}) == len(every)
-    assert {*DEFAULT} < {*every}
-    assert {cell.then for cell in every} <= {*OPERATIONS, Operation.CONTINUE, Operation.REVERT}
+    assert len({*map(str, EVERY)}) == len(EVERY)
+    assert {*DEFAULT} < {*EVERY}
+    assert {cell.then for cell in EVERY} <= {*OPERATIONS, Operation.CONTINUE, Operation.REVERT}
 
 
 def test_shards_divide_the_cells():
@@ -68,8 +71,10 @@ def test_patterns_select_by_name():
     assert {cell.half_done for cell in found} == {Operation.MOVE, Operation.GROW}
 
 
-def test_sample_on_nodes_has_the_cells_that_its_seed_was_chosen_for():
-    assert {(cell.half_done, cell.trouble) for cell in SAMPLE} == {
-        (Operation.UPGRADE, None),
-        (Operation.DOWNGRADE, Trouble.NOSPACE_HISTORY),
-    }
+def test_sample_on_nodes_names_cells_that_exist():
+    assert len(cells.matching(EVERY, SAMPLE)) == len(SAMPLE)
+
+
+def test_each_trouble_of_the_table_is_among_those_of_cells():
+    made = {each.value for each in (*TROUBLES, *KINDS)}
+    assert {each.value for each in Trouble} - made == {Trouble.NO_SPARE_VOTER.value}

@@ -5,32 +5,28 @@ import json
 import pytest
 
 from dev.pairs import messages
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
+from etcd_component.etcd_api.minors import SUPPORTED
+from etcd_component.shared.machine.finding import in_sentences
+from etcd_component.shared.members import version
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
-def finding(key, *steps, note=False):
-    return {"key": key, "member": "etcd-2", "note": note, "steps": steps}
-
-
-def test_status_gives_each_remedy_once_and_none_for_notes():
+def test_only_the_definite_steps_of_the_closing_fix_are_read():
     edit = {"kind": "edit", "parameter": "etcd_repair", "change": "set", "value": 1}
-    edit["instance"] = "etcd-2"
-    start = {"kind": "manual", "action": "start-machine", "words": "start it", "instance": ""}
+    look = {"kind": "manual", "action": "look", "words": "read the journal", "instance": ""}
     defrag = {"kind": "command", "line": DEFRAG.line, "instance": ""}
     findings = [
-        *(finding("unit", edit), finding("ca", edit), finding("no-answer", start)),
-        *(finding("lag"), finding("drop-in", defrag, note=True)),
+        {"key": key, "member": "etcd-2", "note": key == "drop-in", "steps": [defrag]}
+        for key in ("unit", "drop-in")
     ]
-    text = json.dumps({"clusters": [{"findings": findings}]})
+    fix = [look, edit | {"instance": "etcd-2"}]
+    text = json.dumps({"clusters": [{"findings": findings, "fix": fix}]})
 
-    assert messages.in_status(text) == [
-        (Edit("etcd_repair", 1, "etcd-2"), UP),
-        (Manual(Action.START_MACHINE, "start it"),),
-    ]
-    assert messages.problems(text) == ("etcd-2 ca", "etcd-2 lag", "etcd-2 no-answer", "etcd-2 unit")
-    assert messages.in_status("the stack has no cluster yet") == []
+    assert messages.closing_fix(text) == (Edit("etcd_repair", 1, "etcd-2"),)
+    assert messages.problems(text) == ("etcd-2 unit",)
+    assert messages.closing_fix("the stack has no cluster yet") == ()
 
 
 @pytest.mark.parametrize(
@@ -48,13 +44,41 @@ def test_status_gives_each_remedy_once_and_none_for_notes():
     ],
 )
 def test_words_of_the_table_are_understood(situation, asked, first):
-    remedies = messages.in_error(f"error: no. Fix: {table.decide(situation, asked).remedy}")
+    error = f"error: no. Fix: {table.decide(situation, asked).remedy}"
+    remedy = messages.correction(error) or messages.cure(error)
     if first:
-        assert remedies[0][0].action is first
+        assert remedy[0].action is first
     else:
-        assert remedies[0][-1] == DEFRAG
+        assert remedy[-1] == DEFRAG
 
 
 def test_counter_is_raised_for_the_instance_that_is_named_last_before_it():
-    text = "Diagnostics:\n etcd-1 is healthy, but etcd-2 has lost its data.\n Raise etcd_rejoin"
-    assert messages.in_error(text) == [(Edit("etcd_rejoin", Change.RAISE, "etcd-2"), UP)]
+    error = "etcd-1 is healthy, but etcd-2 has lost its data. Raise etcd_rejoin"
+    assert messages.cure(error) == (Edit("etcd_rejoin", Change.RAISE, "etcd-2"), UP)
+
+
+def test_warnings_are_no_part_of_a_refusal():
+    text = "Diagnostics:\n  warning: or\n    undo this edit\n  error: no\n    reason\n"
+    assert messages.errors_of(text) == "error: no reason"
+
+
+@pytest.mark.parametrize(
+    ("error", "release"),
+    [
+        (in_sentences(version.skip_objection("3.7", "3.5")), SUPPORTED["3.6"].tested_release),
+        (version.restore_objection("etcd-1", "3.6.14", "3.5.35"), "3.6.14"),
+    ],
+)
+def test_refused_version_is_replaced_by_the_one_that_the_refusal_names(error, release):
+    assert messages.correction(error) == (Edit("etcd_version", release), UP)
+
+
+def test_way_of_several_updates_is_read_in_order():
+    error = (
+        "set etcd_ca_trusted: [1, 2] and etcd_ca_signing: 1, and run `pulumi up`; then repeat this"
+        " edit, without etcd_ca_trusted and etcd_ca_signing, and run `pulumi up`"
+    )
+    assert messages.correction(error) == (
+        *(Edit("etcd_ca_trusted", (1, 2)), Edit("etcd_ca_signing", 1), UP),
+        *(Edit("etcd_ca_trusted", Change.DELETE), Edit("etcd_ca_signing", Change.DELETE), UP),
+    )
