@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -15,7 +16,7 @@ from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import ApiError, EtcdError
+from etcd_component.etcd_api.errors import ApiError, ConnectionLost, ConnectionRefused, EtcdError
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
@@ -159,8 +160,14 @@ class Job:
         all members at once. From a disk, that takes longer than Patroni's lease.
         """
         doing("reading the database into memory")
-        urls = [member.client_url for member in members if member.is_voter]
-        for_each(lambda url: self.session.call("maintenance/hash", {}, url, _SECONDS), urls)
+
+        def load(member: Member) -> None:
+            # An update may restart a member just now. Its start reads the database too, and the
+            # gate that follows waits for it.
+            with suppress(ConnectionRefused, ConnectionLost):
+                self.session.call("maintenance/hash", {}, member.client_url, _SECONDS)
+
+        for_each(load, [member for member in members if member.is_voter])
 
     def _compact(self, revision: int) -> None:
         """Return when this member has freed the pages, also if another one began the compaction."""

@@ -11,7 +11,7 @@ import pytest
 from etcd_component.agent.defrag import job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.system.waits import Waits
-from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.errors import ApiError, ConnectionLost, ConnectionRefused
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.observed import answering
@@ -50,6 +50,21 @@ def test_voters_that_answer_read_their_databases_before_they_block(monkeypatch, 
         ("maintenance/hash", OWN),
         ("maintenance/defragment", OWN),
     ]
+
+
+@pytest.mark.parametrize("error", [ConnectionRefused, ConnectionLost])
+def test_a_voter_that_restarts_just_after_the_gate_is_awaited(monkeypatch, error):
+    def call(method, body, url, _seconds=10):
+        if url == OTHER:
+            raise error("it restarts")
+        return run.call(method, body, url)
+
+    run = Recorded()
+    run.session.call = call
+    waiting = Mock(down={4}, await_gate=lambda _: run.requests.append("gate"))
+    monkeypatch.setattr(job, "Waiting", Mock(return_value=waiting))
+    run.defragment(20, 1)
+    assert run.requests[:4] == ["gate", ("maintenance/hash", OWN), "gate", ("kv/compaction", OWN)]
 
 
 @pytest.mark.parametrize(
