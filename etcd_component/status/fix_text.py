@@ -51,7 +51,7 @@ def host_line(edit: Edit, cluster: DesiredCluster) -> str:
     """The line of the inventory that sets a value on a host."""
     seq, address = edit.instance.rpartition("-")[2], _address(edit.instance, cluster)
     host = f'"{address}"' if ":" in address else address
-    number = "" if edit.parameter == "etcd_seq" else f"etcd_seq: {seq}, "
+    number = "" if edit.parameter == "etcd_seq" else Terms.INVENTORY.setting("etcd_seq", seq) + ", "
     return either(
         f"{host}: {{ {number}{edit.render(Terms.INVENTORY)} }}",
         Text(

@@ -63,8 +63,10 @@ def _without_quorum(others: list[Row], needed: int) -> Remedy:
 
 def _has_lost_data(row: Row) -> bool:
     facts = row.facts
-    if facts is None or facts.missing_mount or facts.has_full_disk or row.observed.healthy:
+    if facts is None or row.observed.healthy:
         return False
+    if facts.missing_mount or row.is_ailing or facts.readings.unknown:
+        return False  # A disk that is missing, full or unreadable may look the same.
     return facts.stage == "lost" or facts.data in {"none", "part"} or facts.crash_kind == "data"
 
 

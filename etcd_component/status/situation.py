@@ -128,7 +128,7 @@ def _ruling_for(
     finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
 ) -> table.Ruling:
     # A trouble does not hold back its own cure.
-    situation = replace(situation, troubles=situation.troubles - {finding.trouble})
+    situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
         case (Command(line), *_) if line.startswith("etcdctl "):
             return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.

@@ -34,6 +34,7 @@ NO_MESSAGES = {
     "ssh/probe.py:_run": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
     "status/nodes.py:failure_reason": "the shell's error",
+    "status/unit_down.py:unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""
 ANY_WORDING = {
