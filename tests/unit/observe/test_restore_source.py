@@ -75,7 +75,15 @@ def find(monkeypatch, tmp_path):
         (backup(9), [backup(DAY), backup(2 * DAY, 900, "earlier")]),
         (backup(9, 6 * 10**12), [backup(HOUR, 900, "earlier")]),
     ],
-    ids=["one stack", "never used", "shared target", "established", "restored"],
+    ids=[
+        "one stack",
+        "others in the future",
+        "all in the future",
+        "never used",
+        "shared target",
+        "established",
+        "restored",
+    ],
 )
 def test_latest_is_the_newest_of_this_stack_on_any_node(find, newest, others):
     assert find(others, [newest], [newest]) == replace(LATEST, backup=newest.name, seed="etcd-2")
