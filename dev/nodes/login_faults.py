@@ -54,6 +54,7 @@ def close_home(lab: Lab, number: int, user: str) -> None:
     install -m 644 /home/{user}/.ssh/authorized_keys /etc/ssh/keys
     echo AuthorizedKeysFile /etc/ssh/keys >/etc/ssh/sshd_config.d/00-keys.conf
     {_RELOAD}
-    cp -a /home/{user} /srv
+    mv /home/{user} /srv
+    install -d -o {user} /home/{user}
     su {user} -c 'bindfs -n /srv/{user} /home/{user}'"""
     shell(lab, number, script)

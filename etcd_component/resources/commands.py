@@ -15,7 +15,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import display, placeholders, run, sdk, steering
+from etcd_component.resources import display, lost_connections, placeholders, run, sdk, steering
 from etcd_component.resources.steering import Scripts, Steering
 from etcd_component.ssh import Login
 
@@ -106,6 +106,7 @@ class Machine:
             keeps, recorded, scripts = other
             connection = self._either_connection(keeps, recorded)
         run.current().commands.add(name)
+        opts = opts.merge(lost_connections.explained(name, self.address))
         command = remote.Command(
             name,
             connection=self.derived(connection),
@@ -173,7 +174,7 @@ class Machine:
             source=pulumi.FileAsset(source),
             remote_path=self.derived(path),
             triggers=triggers,
-            opts=opts,
+            opts=opts.merge(lost_connections.explained(name, self.address)),
         )
 
     def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> None:

@@ -48,6 +48,9 @@ class Run:
     """How `pulumi` was called."""
     plan: saved_plan.SavedPlan | None = None
     """That of `pulumi up --plan`."""
+    machines: dict[str, str] = field(default_factory=dict)
+    """The address for each step, by its name, for `error_hook`."""
+    error_hook: pulumi.ErrorHook | None = None
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:

@@ -1,0 +1,66 @@
+"""A machine that goes away during a command or a step."""
+
+import time
+
+import pulumi
+import pytest
+
+from etcd_component.observe import logins
+from etcd_component.resources import lost_connections
+from etcd_component.ssh import client
+from etcd_component.status import nodes
+from tests.unit.recording import cluster, record
+from tests.unit.status.test_relay import NODE, with_start_file
+
+
+def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):
+    with_start_file(monkeypatch, "printf Ahoy")
+    assert client.session(NODE, "echo {}", b"", 60) == client.Session(0, "{}\n", "", "Ahoy")
+
+
+@pytest.mark.parametrize(("before", "is_lost"), [("", True), ("exit 255", False)])
+def test_a_lost_connection_differs_from_a_failed_login(monkeypatch, before, is_lost):
+    with_start_file(monkeypatch, before)
+    status, _, log = client.run_command(NODE, "exit 255", b"", 60)
+    assert ("the machine went away" in nodes.failure_reason(status, log)) is is_lost
+
+
+@pytest.mark.parametrize(
+    ("error", "event"),
+    [
+        ('wait: remote command exited without exit status or exit signal: running "x":\n', "went"),
+        ('EOF: running "x":\n', "went"),
+        ("failed to copy file: connection lost", "went"),
+        ("after 10 failed attempts: dial tcp 10.0.0.1:22: i/o timeout", "does"),
+        ("after 10 failed attempts: dial tcp: lookup node: no such host", ""),
+        ("after 10 failed attempts: ssh: handshake failed: EOF", ""),
+        ('Process exited with status 1: running "x":\netcd-node: connection reset', ""),
+    ],
+)
+def test_errors_of_the_plugin(error, event):
+    text = lost_connections.explanation("etcd-1-member", "10.0.0.1", error)
+    assert text.removeprefix("etcd-1-member: the machine 10.0.0.1 ")[:4] == event
+
+
+@pytest.mark.parametrize(
+    ("answer", "is_gone"),
+    [
+        ((255, "", "Connection timed out"), True),
+        ((255, "", "Permission denied"), False),
+        ((1, "20.50 1.00\n", ""), True),
+        ((0, f"9000.50 1.00\n1 (systemd) {'0 ' * 19}7 0\n", ""), False),
+        ((0, f"9000.50 1.00\n1 (systemd) {'0 ' * 19}899000 0\n", ""), True),
+    ],
+)
+def test_a_machine_has_gone_away_if_it_is_silent_or_has_booted(monkeypatch, answer, is_gone):
+    monkeypatch.setattr(client, "run_once", lambda *_: answer)
+    assert logins.went_away(NODE.login, time.monotonic() - 100) is is_gone
+
+
+def test_every_step_has_the_hook_that_explains_it(monkeypatch):
+    asked = []
+    monkeypatch.setattr(
+        lost_connections, "explained", lambda *step: asked.append(step) or pulumi.ResourceOptions()
+    )
+    record(cluster(1))
+    assert {("etcd-1-agent", "10.10.10.10"), ("etcd-1-member", "10.10.10.10")} <= set(asked)
