@@ -161,7 +161,7 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         return
     if status.via_node:
         message = (
-            f"{row.observed.address} is unreachable from here; queried through its node over SSH"
+            f"{row.observed.address} is unreachable from here; queried through a node over SSH"
         )
         yield Finding("via-node", message, member=row.name, note=True)
     if status.version != member.version and (member.files is None or member.files.rolled_out):
