@@ -29,7 +29,9 @@ WITH_PASSWORD = TOOL | {"login": "password"}
 def watching(client, file):
     with file.open("w") as output:
         argv = [client.program, "watch", "/tool/a"]
-        watch = subprocess.Popen(argv, env=client.environment, stdout=output, stderr=output)
+        # Another member may not know a new token yet, and etcdctl does not repeat a watch.
+        environment = {**client.environment, "ETCDCTL_ENDPOINTS": client.endpoints[0]}
+        watch = subprocess.Popen(argv, env=environment, stdout=output, stderr=output)
     try:
         yield file
     finally:
