@@ -72,9 +72,10 @@ def _planned(
         record = previous.cluster(cluster.name)
         for instance in (each for each in cluster.present if not each.is_absent):
             yield instance.name, record.of(instance.name), planned(record, cluster, instance)
-    node = configuration.nodes.get(resource_names.MONITOR)
-    if node and _lacks_agent(previous.monitor):
-        yield resource_names.MONITOR, previous.monitor, Upload(node.login, len(agent_file.agent()))
+    if node := configuration.nodes.get(resource_names.MONITOR):
+        machine = previous.monitor.of(resource_names.monitor_on(node.address))
+        size = len(agent_file.agent()) if _lacks_agent(machine) else 0
+        yield resource_names.MONITOR, machine, Upload(node.login, size)
 
 
 def planned(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Upload:

@@ -54,6 +54,7 @@ def run(run: Run[PlaceOptions]) -> None:
             locking.forget(RUN, "monitor")
         raise
     install_program.install(PROGRAM)
+    run.result.agent = install_program.installed_sha256(PROGRAM)
     files.make_directory(CONFIGURATION)
     files.atomic_write(OWNER, f"{options.owner}\n")
     files.atomic_write(FORMAT, f"format={formats.CURRENT}\n")

@@ -23,6 +23,7 @@ NO_MESSAGES = {
     "etcd_api/errors.py:etcd_error": "etcd's error",
     "inventory/reading/yaml_files.py:_not_yaml": "PyYAML's error",
     "observe/logins.py:outdated": "OpenSSH's error",
+    "observe/logins.py:went_away": "OpenSSH's error",
     "render/systemd.py:": "the content of a unit",
     "resources/instance/member.py:remove": "the name of a step",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",

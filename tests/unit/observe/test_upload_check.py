@@ -7,6 +7,7 @@ import pulumi
 import pytest
 
 from etcd_component.inventory import Configuration
+from etcd_component.model import Monitor
 from etcd_component.observe import uploads
 from etcd_component.resources import observation
 from etcd_component.resources.run import Run
@@ -50,3 +51,10 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
     monkeypatch.setattr(uploads, "faults", lambda _: ["it is full"])
     with pytest.raises(pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): it is full\nNo changes"):
         observation.observe(Configuration((cluster(1),), ()), Run(), print, str)
+
+
+@pytest.mark.parametrize(("is_preview", "count"), [(False, 1), (True, 0)])
+def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
+    monkeypatch.setattr(uploads, "faults", lambda _: ["it is full"])
+    configuration = Configuration((), (), Monitor(cluster(1).instances[0].node))
+    assert len(uploads.obstacles(configuration, Run().previous, is_preview=is_preview)) == count
