@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import Text, either, render
+from etcd_component.advice.text import Text, either, join, render
 from etcd_component.cli import terminal
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
@@ -202,7 +202,7 @@ def _read(
     except (StoreError, InspectionError) as error:
         return False, f"{where}\n  {error}{access.advice(arguments)}"
     directory = arguments["directory"] if voter else ""
-    return True, "\n".join((where, *table(listing(cluster.name, held), time.time(), directory)))
+    return True, join("\n", (where, *table(listing(cluster.name, held), time.time(), directory)))
 
 
 def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:

@@ -6,6 +6,7 @@ import json
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import join
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
@@ -32,7 +33,7 @@ def run(run: Run) -> None:
             say(f"{name}: {error}")
             continue
         say(f"{target}:")
-        say("\n".join(table(held, time.time(), settings.directories.get(name, ""))))
+        say(join("\n", table(held, time.time(), settings.directories.get(name, ""))))
     if not all_answer:
         raise SystemExit(1)
 
