@@ -1,4 +1,4 @@
-"""Mocks for the unit tests of a program with `EtcdCluster`: see `docs/own-program.md`."""
+"""Mocks for the unit tests of a program with `EtcdCluster`: see `docs/programs/own-program.md`."""
 
 from etcd_component.resources.mocks import EtcdMocks, MockedResource
 

@@ -6,7 +6,7 @@ body:
     attributes:
       value: |
         Report a vulnerability in private instead, as described in SECURITY.md.
-        Answers may already be in docs/troubleshooting.md.
+        Answers may already be in docs/emergencies/troubleshooting.md.
   - type: textarea
     id: problem
     attributes:

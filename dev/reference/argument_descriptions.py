@@ -3,6 +3,7 @@
 Patterns are safe here, unlike in messages: these texts are fixed, and have no names of the user.
 """
 
+import posixpath
 import re
 from typing import Final
 
@@ -22,11 +23,16 @@ _RENAMED: Final = sorted(
 _PARAMETER: Final = re.compile(rf"`({'|'.join(_RENAMED)}|etcd_monitor)(?:: (\w+))?`")
 
 
+def _see_page(link: re.Match[str]) -> str:
+    """Links in a description start from the page of the parameters."""
+    return f" See {posixpath.normpath(f'docs/reference/{link[1]}')}."
+
+
 def description(argument: Argument) -> str:
     """What an argument means, and its default, as plain text."""
     declaration = argument.declaration
     words = re.sub(r", \[below\]\([^)]*\)| In a stack with an .*", "", declaration.description)
-    words = re.sub(r"(?<=\.) \[[^]]*\]\(([^)]*)\)\.$", r" See docs/\1.", words)
+    words = re.sub(r"(?<=\.) \[[^]]*\]\(([^)]*)\)\.$", _see_page, words)
     if unit := re.fullmatch(r"\d+ to \d+ (\w+)", declaration.type.text):
         words += f" In {unit[1]}."
     elif declaration.type is PASSWORD:

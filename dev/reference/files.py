@@ -21,9 +21,9 @@ ROOT: Final = Path(__file__).parents[2]
 
 def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
-    reference, pulumi = ROOT / "docs" / "configuration.md", ROOT / "Pulumi.yaml"
-    table = ROOT / "docs" / "half-done.md"
-    clients = ROOT / "docs" / "operations" / "connect-clients.md"
+    reference, pulumi = ROOT / "docs/reference/configuration.md", ROOT / "Pulumi.yaml"
+    table = ROOT / "docs/reference/half-done.md"
+    clients = ROOT / "docs/clients/connect-clients.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),

@@ -141,7 +141,7 @@ Examples, for the stack prod:
 
 There is no restore command. To restore a backup, add `etcd_restore: { from: latest, number: 1 }`
 to the inventory (in a program: the argument `restore`), and run `pulumi up`.
-See docs/operations/restore.md, and docs/on-call.md for other emergencies.
+See docs/emergencies/restore.md, and docs/emergencies/on-call.md for other emergencies.
 
 `etcd-cluster COMMAND --help` explains the arguments of a command."""
 

@@ -219,8 +219,8 @@ SETTINGS: Final = (
     Declaration(
         "etcd_runbook_url",
         types.string(_runbook_url, "a URL"),
-        "Address of your copy of [docs/alerts.md](alerts.md), to which all alerts link,"
-        " [with the version that you run](notifications.md#links-in-alerts).",
+        "Address of your copy of [docs/alerts.md](../alerts.md), to which all alerts link,"
+        " [with the version that you run](../monitoring/notifications.md#links-in-alerts).",
         unset="`docs/alerts.md`",
         example="https://git.example.com/infra/etcd/blob/main/docs/alerts.md",
     ),
@@ -228,7 +228,7 @@ SETTINGS: Final = (
         "sshUser",
         types.USER_NAME,
         "Login name on the nodes. `ansible_user` overrides it. Each person may have"
-        " [their own](state.md#ssh-logins).",
+        " [their own](../plan/state.md#ssh-logins).",
         unset="`User` of `~/.ssh/config`, else `root`",
         example="admin",
     ),
@@ -298,21 +298,21 @@ SETTINGS: Final = (
         "sshTrustOnFirstUse",
         types.BOOLEAN,
         "Accept the host key of a machine that is not known yet, and"
-        " [pin it in the state](machines.md#host-keys). Like OpenSSH's `accept-new`.",
+        " [pin it in the state](../programs/machines.md#host-keys). Like OpenSSH's `accept-new`.",
         default=False,
         example=True,
     ),
     Declaration(
         "sshBootTimeout",
         types.duration(0, 3600),
-        "How long an update [waits for new machines](machines.md#booting).",
+        "How long an update [waits for new machines](../programs/machines.md#booting).",
         unset="`0` for an inventory, `5m` for arguments",
         example="5m",
     ),
     Declaration(
         "drift",
         types.BOOLEAN,
-        "Report [drift](previews.md#drift-in-a-preview) in previews. With `false`, a preview"
+        "Report [drift](../operations/previews.md#drift-in-a-preview) in previews. With `false`, a preview"
         " still checks that the SSH servers answer.",
         default=True,
         example=False,

@@ -18,7 +18,7 @@ from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
 
-_PAGE: Final = "docs/certificate-logins.md"
+_PAGE: Final = "docs/clients/certificate-logins.md"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 

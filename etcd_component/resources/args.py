@@ -66,7 +66,7 @@ class NodeArgs:
     False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. Previews, the status and alerts then say
-    whether the quorum survives the loss of a zone. See docs/zones.md."""
+    whether the quorum survives the loss of a zone. See docs/plan/zones.md."""
     rejoin: int | None = None
     """Raise it to rejoin a member that lost its data. The member is removed, joins again and gets
     the data of the others; a copy of its old data is kept. A member that runs is left unchanged.
@@ -171,7 +171,7 @@ class ClientArgs:
     """Raise it to replace the client's key and certificate. The previous certificate stays valid
     until it expires or is revoked. Default: 1."""
     revoked: Sequence[int] | None = None
-    """Revoke all certificates of these generations. See docs/operations/revoke-access.md."""
+    """Revoke all certificates of these generations. See docs/clients/revoke-access.md."""
     password: Input[str] | None = field(default=None, repr=False)
     """Password of printable characters. bcrypt, which etcd uses, accepts no more bytes. Values:
     text, at most 72 bytes. Default: generated, 32 characters."""
@@ -325,10 +325,10 @@ class EtcdClusterArgs:
     False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. Previews, the status and alerts then say
-    whether the quorum survives the loss of a zone. See docs/zones.md."""
+    whether the quorum survives the loss of a zone. See docs/plan/zones.md."""
     leader_zone: Input[str] | None = None
     """Zone in which the leader should be. A healthy voter there gets the leadership in every
-    handover, and at the end of an update. See docs/zones.md#the-leaders-zone."""
+    handover, and at the end of an update. See docs/plan/zones.md#the-leaders-zone."""
     repair: int | None = None
     """Raise it to undo drift on the node. Drift is a manual change to a program, a certificate, the
     configuration or a unit; etcd-cluster status reports it. A member restarts only if the running
@@ -336,7 +336,7 @@ class EtcdClusterArgs:
     adopt: str | None = None
     """ID of a running cluster to take over in place, which restarts its members one after another.
     etcd-cluster inspect prints it. While it is set, no update creates a cluster. Delete it once the
-    adoption has finished. See docs/adoption.md."""
+    adoption has finished. See docs/move-in/adoption.md."""
     data: str | None = None
     """Data directory, used by this instance alone. System directories are refused, because the
     directory is deleted with the instance. It cannot be changed later. Default: /data/etcd."""
@@ -440,17 +440,17 @@ class EtcdClusterArgs:
     cert_logins: bool | Literal["prepare"] | None = None
     """Allow clients that log in by their certificate alone. All others still need a password. Set
     it when you create the cluster: an existing one first needs prepare and a new CA. See
-    docs/certificate-logins.md. Default: False."""
+    docs/clients/certificate-logins.md. Default: False."""
     auth_token: Literal["simple", "jwt"] | None = None
     """Type of the token that a login returns. simple tokens are stored by the members, jwt tokens
-    are signed. See docs/access.md#tokens. Default: simple."""
+    are signed. See docs/clients/access.md#tokens. Default: simple."""
     auth_token_generation: int | None = None
     """Raise it to replace the keys that sign tokens. Used only with auth_token="jwt". Default:
     1."""
     revoked: Sequence[str] | None = None
     """Serial numbers of further revoked certificates, besides the revoked ones of clients. Both
     ports refuse them. Write them in quotes, as openssl prints them. See
-    docs/operations/revoke-access.md."""
+    docs/clients/revoke-access.md."""
     ca_cert: Input[str] | None = None
     """Certificate of your own CA. For an intermediate CA add those above it, in any order. A
     preview refuses a CA that cannot sign for the cluster: not a CA, no keyCertSign, not valid now,
@@ -483,7 +483,7 @@ class EtcdClusterArgs:
     docs/operations/backup.md. Default: false, with a warning."""
     restore: RestoreArgs | Mapping[str, Any] | None = field(default=None, repr=False)
     """Restore the whole cluster from a backup. What was written since the backup is lost; every
-    member keeps a copy of its former data. See docs/operations/restore.md."""
+    member keeps a copy of its former data. See docs/emergencies/restore.md."""
     safeguard: bool | None = None
     """Refuse to remove an instance or to destroy the cluster. To remove something, first set it to
     false and run pulumi up. A preview says that it is on. Default: False."""

@@ -199,7 +199,7 @@ def edits(report: Report) -> Iterator[str]:
 
 
 def as_json(stack: str, reports: Sequence[Report]) -> dict[str, Any]:
-    """The reports as JSON, with the keys that docs/status.md lists."""
+    """The reports as JSON, with the keys that docs/reference/status.md lists."""
     return {
         "stack": stack,
         "exit": max(int(report.exit) for report in reports),

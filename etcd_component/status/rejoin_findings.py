@@ -13,7 +13,7 @@ _RESTORE = Remedy(
     choose=Manual(
         Action.DECIDE,
         "choose what to restore: a member that has its data, or a backup"
-        " (docs/operations/restore.md)",
+        " (docs/emergencies/restore.md)",
     ),
     restore=Edit("etcd_restore", Change.SET),
     up=UP,

@@ -42,7 +42,9 @@ _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
 _ADOPT = Remedy(
     "to keep the cluster, {adopt}",
-    adopt=Manual(Action.OTHER, "adopt the cluster with a new stack (docs/lost-state.md)"),
+    adopt=Manual(
+        Action.OTHER, "adopt the cluster with a new stack (docs/emergencies/lost-state.md)"
+    ),
 )
 _WAYS_BACK = {
     Operation.GROW: by_hand(Action.UNDO_EDIT, Text("delete its {line}")),

@@ -12,7 +12,7 @@ from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
 from tests.docs.test_docs import ROOT
 
-PAGE = (ROOT / "docs" / "architecture.md").read_text()
+PAGE = (ROOT / "docs/contributing/architecture.md").read_text()
 SECTION = PAGE.partition("## Resources and their commands")[2].partition("\n## ")[0]
 ROWS = [line.split("|")[1:-1] for line in SECTION.splitlines() if line.startswith("| ")][1:]
 

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.cli.arguments import COMMANDS, parse
 from tests.docs.test_docs import PAGES, ROOT, sources
 
-REFERENCE = ROOT / "docs/command-line.md"
+REFERENCE = ROOT / "docs/reference/command-line.md"
 MESSAGES = sources() + "".join(file.read_text() for file in ROOT.glob("etcd_component/**/*.yml"))
 MANUAL = "".join(page.read_text() for page in PAGES if page.name != "CHANGELOG.md")
 USE = r"(?:[`(]|: |^)etcd-cluster ([a-z][^`)\"\n#&(]*)"

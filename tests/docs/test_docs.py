@@ -25,7 +25,7 @@ from tests.unit.test_layers import FLOOR
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
-CONFIGURATION = (ROOT / "docs" / "configuration.md").read_text()
+CONFIGURATION = (ROOT / "docs/reference/configuration.md").read_text()
 LEVELS = {"cluster": Level.CLUSTER, "host": Level.INSTANCE, "both": Level.EITHER}
 
 
@@ -162,8 +162,8 @@ def test_inventory_lines_in_the_documentation_have_existing_parameters() -> None
     for page in [
         *pages,
         ROOT / "README.md",
-        ROOT / "docs/cheat-sheet.md",
-        ROOT / "docs/on-call.md",
+        ROOT / "docs/emergencies/cheat-sheet.md",
+        ROOT / "docs/emergencies/on-call.md",
     ]:
         names = set(re.findall(r"\b(etcd_[a-z_]+): ", page.read_text()))
         assert names <= {*PARAMETERS, *KEYS}, page
@@ -186,7 +186,9 @@ def test_every_link_has_an_existing_target(page: Path) -> None:
         assert not anchor or anchor in anchors(other), target
 
 
-@pytest.mark.parametrize("page", [ROOT / "CONTRIBUTING.md", ROOT / "docs/architecture.md"])
+@pytest.mark.parametrize(
+    "page", [ROOT / "CONTRIBUTING.md", ROOT / "docs/contributing/architecture.md"]
+)
 def test_every_source_path_in_the_documentation_exists(page: Path) -> None:
     paths = re.findall(r"`((?:etcd_component|tests|scripts|docs|dev)/[\w./-]+)`", page.read_text())
     assert paths
@@ -194,7 +196,7 @@ def test_every_source_path_in_the_documentation_exists(page: Path) -> None:
 
 
 def test_the_architecture_page_has_every_folder_with_its_layer() -> None:
-    page = (ROOT / "docs/architecture.md").read_text()
+    page = (ROOT / "docs/contributing/architecture.md").read_text()
     documented = re.findall(r"^\| (\d) \| `(\w+)`", page, re.MULTILINE)
     assert {name: int(layer) - 1 for layer, name in documented} == FLOOR
 
@@ -217,7 +219,7 @@ def test_every_page_that_a_message_mentions_exists() -> None:
 
 def messages() -> list[str]:
     """This project's messages that the page on troubleshooting explains."""
-    page = (ROOT / "docs" / "troubleshooting.md").read_text()
+    page = (ROOT / "docs/emergencies/troubleshooting.md").read_text()
     cells = [line.split("|")[1] for line in page.splitlines() if line.startswith("| `")]
     texts = [message for cell in cells for message in quoted(cell)]
     return [message for message in texts if not message.startswith("sudo: ")]

@@ -12,7 +12,7 @@ from etcd_component.inventory.arguments.table import CLUSTER
 from etcd_component.resources.provider_names import python_arguments
 from etcd_component.testing import EtcdMocks
 
-PAGE = (Path(__file__).parents[2] / "docs" / "own-program.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/programs/own-program.md").read_text()
 
 
 def test_the_program_with_its_monitor_passes_its_test(tmp_path, monkeypatch):
@@ -32,7 +32,7 @@ def test_the_documented_outputs_exist():
 
 def test_the_page_on_other_languages_shows_the_typescript_program_that_is_compiled():
     root = Path(__file__).parents[2]
-    page = (root / "docs/other-languages.md").read_text()
+    page = (root / "docs/programs/other-languages.md").read_text()
     shown = re.findall(r"```typescript\n(.*?)```", page, re.DOTALL)
     assert shown == [(root / "examples/typescript/index.ts").read_text()]
 

@@ -113,7 +113,7 @@ def test_the_readme_keeps_the_state_below_home() -> None:
 
 def test_the_readme_links_to_every_page_of_operations_and_destroy_is_last() -> None:
     linked = operations(ROOT)
-    assert sorted(linked) == sorted(ROOT.glob("docs/operations/*.md"))
+    assert {page.stem for page in {*ROOT.glob("docs/operations/*.md")} - {*linked}} == {"previews"}
     assert linked[-1].name == "destroy.md"
 
 
@@ -145,7 +145,7 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     figures = re.findall(
         r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
     )
-    table = (ROOT / "docs/benchmarks.md").read_text().split("```")[1]
+    table = (ROOT / "docs/reference/benchmarks.md").read_text().split("```")[1]
 
     def median(row, below=""):
         found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", table)
@@ -169,7 +169,7 @@ def test_the_program_in_the_readme_creates_a_cluster() -> None:
 
 
 def test_the_inventory_of_the_reference_has_no_warning(context: BuildContext) -> None:
-    page = (ROOT / "docs/configuration.md").read_text()
+    page = (ROOT / "docs/reference/configuration.md").read_text()
     blocks = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     clusters, warnings = load_clusters(
         yaml.safe_load(blocks[0])["config"]["etcd:inventory"], context=context

@@ -184,10 +184,10 @@ def test_status_has_every_documented_key_of_the_release():
         return {key for cell in cells for key in re.findall(r"`(\w+)`", cell)}
 
     finding = {"key": "via-node", "remedy": "rejoin", "message": "", "diff": []}
-    today = dict.fromkeys(keys((ROOT / "docs/status.md").read_text()) - {"instance"}, "")
+    today = dict.fromkeys(keys((ROOT / "docs/reference/status.md").read_text()) - {"instance"}, "")
     member = {"instance": "", "health": "healthy", "findings": ["unmanaged"]}
     document = deprecated.status(today | {"members": [member], "findings": [finding]})
     (member,), (finding,) = document["members"], document["findings"]
-    assert {"serving"} <= keys(shown("docs/status.md")) <= {*document, *member, *finding}
+    assert {"serving"} <= keys(shown("docs/reference/status.md")) <= {*document, *member, *finding}
     assert (member["health"], member["differs"]) == ("well", ["undeclared"])
     assert (finding["key"], finding["remedy"]) == ("detour", "reseat")

@@ -1,4 +1,4 @@
-"""What release 0.2 loaded loads again, or docs/upgrading.md has a way out that works."""
+"""What release 0.2 loaded loads again, or docs/reference/upgrading.md has a way out that works."""
 
 import json
 import subprocess
@@ -81,7 +81,7 @@ def test_it_loads_or_the_page_names_it(former, name):
         return
     with pytest.raises(InvalidInventory) as invalid:
         load()
-    assert way_out in (ROOT / "docs/upgrading.md").read_text()
+    assert way_out in (ROOT / "docs/reference/upgrading.md").read_text()
     if way_out == SWITCH:
         assert "set etcd:varsFolders to false" in str(invalid.value)
         assert load(varsFolders="false") == endpoints

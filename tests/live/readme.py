@@ -25,7 +25,7 @@ from dev.driver.stack import CHECKOUT
 _SECONDS = 600
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")
 _BLOCK = re.compile(r"<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```", re.DOTALL)
-_TASK = re.compile(r"^\|.*\]\((docs/operations/[\w-]+\.md)[#)]", re.MULTILINE)
+_TASK = re.compile(r"^\| \[.*?\]\((docs/[\w/-]+\.md)[#)]", re.MULTILINE)
 _SEPARATOR = "@@@ "
 _VARIES = re.compile(
     r"\d+(\.\d+)?(ms|µs|s)\b|\d+(?= (to )?(create|update|delete)d?$)"

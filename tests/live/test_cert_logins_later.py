@@ -31,7 +31,7 @@ pytestmark = [pytest.mark.feature("cert-logins"), pytest.mark.slow]
 
 # ruff: noqa: F811 - imported fixtures are arguments
 
-PAGE = (CHECKOUT / "docs/certificate-logins.md").read_text()
+PAGE = (CHECKOUT / "docs/clients/certificate-logins.md").read_text()
 EDITS = [
     yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
     for cell in re.findall(r"^\| \d \| (.*?) \|", PAGE, re.MULTILINE)

@@ -19,7 +19,7 @@ from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.feature("clients")
 
-PAGE = (CHECKOUT / "docs/operations/connect-clients.md").read_text()
+PAGE = (CHECKOUT / "docs/clients/connect-clients.md").read_text()
 
 
 def run_example(client: EtcdctlClient, *program: str, language: str) -> str:

@@ -1,4 +1,4 @@
-"""docs/from-pigsty.md works as documented, under Patroni and vip-manager that know only Pigsty."""
+"""docs/move-in/from-pigsty.md works as documented, under Patroni and vip-manager that know only Pigsty."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ def edit(inventory: Path, replacements: dict[str, str]) -> None:
 
 
 def follow_the_page(former: foreign.Pigsty, project: Project, pigsty: Path) -> None:
-    page = (CHECKOUT / "docs/from-pigsty.md").read_text()
+    page = (CHECKOUT / "docs/move-in/from-pigsty.md").read_text()
     page = page.replace(COMMITTED_SUBNET, f"{former.lab.naming.subnet}.")
     page = page.replace("~/pigsty", str(pigsty)).replace("8e9e05c52164694d", former.cluster_id)
     own = {"PULUMI_STACK": "prod", "PULUMI_SKIP_CONFIRMATIONS": "true"}

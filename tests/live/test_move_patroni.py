@@ -1,4 +1,4 @@
-"""docs/move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
+"""docs/move-in/move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Reader:
         servers = " ".join(map(lab.naming.address, NUMBERS))
         scan = Step(f"ssh-keyscan {servers} >> ~/.ssh/known_hosts")
         follow([*self._steps(start), scan], self.checkout, self.environment)
-        parts = (CHECKOUT / "docs/move-patroni.md").read_text().split("\n### ")[1:]
+        parts = (CHECKOUT / "docs/move-in/move-patroni.md").read_text().split("\n### ")[1:]
         self.sections = [(part.partition("\n")[0], self._steps(part)) for part in parts]
 
     def _steps(self, text):

@@ -1,4 +1,4 @@
-"""The commands in docs/on-call.md work on a node, without Pulumi and its state."""
+"""The commands in docs/emergencies/on-call.md work on a node, without Pulumi and its state."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connec
     client("put", "/kept", "yes")
     fill(client)
 
-    shell(nodes, FIRST, script(steps((CHECKOUT / "docs/on-call.md").read_text())))
+    shell(nodes, FIRST, script(steps((CHECKOUT / "docs/emergencies/on-call.md").read_text())))
 
     client("put", "/again", "yes")
     assert client("get", "/kept", "--print-value-only").strip() == "yes"

@@ -92,7 +92,7 @@ def test_replacing_the_only_member_is_rejected_and_refresh_changes_nothing(
     assert refused.status != 0
     assert "it is the only member, and removing it would end the cluster" in refused.text
 
-    page = (CHECKOUT / "docs/guards.md").read_text()
+    page = (CHECKOUT / "docs/contributing/guards.md").read_text()
     section = page[page.index(HEADING) :]
     (step,) = steps(section)
     program, *argv = step.command.replace("--stack prod", "").split()

@@ -58,7 +58,7 @@ def test_rule_names_are_unique() -> None:
 
 
 def test_alertmanager_accepts_the_documented_configuration(programs: Path, tmp_path: Path) -> None:
-    page = (ROOT / "docs/notifications.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/monitoring/notifications.md").read_text(encoding="utf-8")
     (config,) = re.findall(r"```yaml\n(global:\n.*?)```", page, re.DOTALL)
     file = tmp_path / "alertmanager.yml"
     file.write_text(config)

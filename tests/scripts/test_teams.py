@@ -14,7 +14,7 @@ import yaml
 from tests.live.readme import missing_output, script, steps
 from tests.scripts.conftest import ROOT, put_program
 
-PAGE = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("sizing", "teams", "state"))
+PAGE = "".join((ROOT / f"docs/plan/{name}.md").read_text() for name in ("sizing", "teams", "state"))
 WORKFLOW = ".github/workflows/etcd.yml"
 PROGRAM = """\
 import pulumi

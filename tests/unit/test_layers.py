@@ -61,7 +61,7 @@ def test_an_import_points_down(folder: str) -> None:
 
 
 def test_a_shared_room_imports_only_from_those_that_the_manual_lists_before_it():
-    page = (PACKAGE.parent / "docs/architecture.md").read_text()
+    page = (PACKAGE.parent / "docs/contributing/architecture.md").read_text()
     rooms = re.findall(r"^\| `shared/(\w+)` \|", page, re.MULTILINE)
     assert {*rooms} == {path.parent.name for path in PACKAGE.glob("shared/*/__init__.py")}
     for number, room in enumerate(rooms, start=1):

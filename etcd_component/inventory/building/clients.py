@@ -124,7 +124,7 @@ def require_cert_logins(client: Client, *, setting: bool | str | None) -> None:
     if client.login != "certificate" or setting is True:
         return
     later = Text(
-        "leave this client out until the CA rotation of docs/certificate-logins.md has finished,"
+        "leave this client out until the CA rotation of docs/clients/certificate-logins.md has finished,"
         " and then set {etcd_cert_logins:true}"
     )
     now = Text(

@@ -54,7 +54,7 @@ CLIENT_FIELDS: Final = with_defaults(
         "kind",
         choice(*get_args(Kind)),
         "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key,"
-        " `generic` has `permission` for its prefix, [`kubernetes`](kubernetes.md) has the role"
+        " `generic` has `permission` for its prefix, [`kubernetes`](../clients/kubernetes.md) has the role"
         " `root`.",
         example="patroni",
     ),
@@ -95,7 +95,7 @@ CLIENT_FIELDS: Final = with_defaults(
     Declaration(
         "revoked",
         types.GENERATIONS,
-        "Revoke all certificates of these generations. [Revocation](operations/revoke-access.md).",
+        "Revoke all certificates of these generations. [Revocation](../clients/revoke-access.md).",
         example=[1],
     ),
 )

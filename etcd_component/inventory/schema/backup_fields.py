@@ -65,7 +65,7 @@ TARGET_FIELDS: Final = (
     Declaration(
         "credentials",
         choice("keys", "instance_role", "process"),
-        "For `s3`: the source of the [credentials](operations/backup-targets.md#s3-credentials)."
+        "For `s3`: the source of the [credentials](../operations/backup-targets.md#s3-credentials)."
         " `keys`: `access_key` and `secret_key`; `instance_role`: the role of the machine on AWS;"
         " `process`: `credential_process`. No other source is tried.",
         default="keys",

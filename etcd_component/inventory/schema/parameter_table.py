@@ -1,4 +1,4 @@
-"""Every parameter of the inventory, grouped as in `docs/configuration.md`.
+"""Every parameter of the inventory, grouped as in `docs/reference/configuration.md`.
 
 A parameter applies to the whole cluster and changes without a restart, unless it declares another
 `level` or `effect`. After a change run `make docs`.
@@ -56,7 +56,7 @@ _IDENTITY: Final = (
         "etcd_zone",
         types.ZONE,
         "Availability zone, site or rack of the machine. Previews, the status and alerts then say"
-        " whether the quorum survives the loss of a zone. [Zones](zones.md).",
+        " whether the quorum survives the loss of a zone. [Zones](../plan/zones.md).",
         example="eu-central-1a",
         level=_BOTH,
     ),
@@ -64,7 +64,7 @@ _IDENTITY: Final = (
         "etcd_leader_zone",
         types.ZONE,
         "Zone in which the leader should be. A healthy voter there gets the leadership in every"
-        " handover, and at the end of an update. [Zones](zones.md#the-leaders-zone).",
+        " handover, and at the end of an update. [Zones](../plan/zones.md#the-leaders-zone).",
         example="eu-central-1a",
     ),
     Parameter(
@@ -100,7 +100,7 @@ _IDENTITY: Final = (
         "ID of a running cluster to take over in place, which restarts its members one after"
         " another. `etcd-cluster inspect` prints it. While it"
         " is set, no update creates a cluster. Delete it once the adoption has finished."
-        " [Adoption](adoption.md).",
+        " [Adoption](../move-in/adoption.md).",
         example="cdf818194e3a8c32",
     ),
     Parameter(
@@ -189,7 +189,7 @@ _RELEASE: Final = (
         " Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26"
         " removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained."
         " Releases with a known vulnerability in access control cause a warning."
-        " [Upgrades](operations/versions.md).",
+        " [Upgrades](../operations/versions.md).",
         default=releases.newest(minors.DEFAULT.name),
         example="3.5.33",
         effect=_RESTART,
@@ -238,7 +238,7 @@ _PROXY: Final = (
     Parameter(
         "etcd_proxy",
         types.PROXY,
-        "HTTP [proxy](closed-networks.md#a-proxy) through which nodes download the archive and"
+        "HTTP [proxy](../plan/closed-networks.md#a-proxy) through which nodes download the archive and"
         " reach S3.",
         unset="direct connections",
         example="http://proxy.example.com:3128",
@@ -295,7 +295,7 @@ _ETCD: Final = (
         "etcd_defrag",
         defrag.TYPE,
         "Let a timer on the nodes defragment members and disarm NOSPACE. `true` does so when half"
-        " of a file, and 100 MiB, are free. [Defragmentation](operations/defrag.md).",
+        " of a file, and 100 MiB, are free. [Defragmentation](../operations/defrag.md).",
         unset="`false`",
         example=True,
     ),
@@ -388,7 +388,7 @@ _ACCESS: Final = (
         types.CERT_LOGINS,
         "Allow clients that log in by their certificate alone. All others still need a password."
         " Set it when you create the cluster: an existing one first needs `prepare` and a new CA."
-        " [Logins by certificate](certificate-logins.md).",
+        " [Logins by certificate](../clients/certificate-logins.md).",
         example=True,
         effect=_RESTART,
     ),
@@ -396,7 +396,7 @@ _ACCESS: Final = (
         "etcd_auth_token",
         choice(*get_args(Token)),
         "Type of the token that a login returns. `simple` tokens are stored by the members, `jwt`"
-        " tokens are signed. [Which one to use](access.md#tokens).",
+        " tokens are signed. [Which one to use](../clients/access.md#tokens).",
         example="jwt",
         effect=_RESTART,
     ),
@@ -412,7 +412,7 @@ _ACCESS: Final = (
         types.SERIALS,
         "Serial numbers of further revoked certificates, besides the `revoked` ones of clients."
         " Both ports refuse them. Write them in quotes, as openssl prints them."
-        " [Revocation](operations/revoke-access.md).",
+        " [Revocation](../clients/revoke-access.md).",
         example=["0A1B2C"],
     ),
     Parameter(
@@ -439,7 +439,7 @@ _ACCESS: Final = (
         "etcd_ca_trusted",
         types.AUTHORITIES,
         f"CAs that members and clients trust. A number is a generated CA, `{EXTERNAL}` the one of"
-        " `etcd_ca_cert`. [Rotate the CA](operations/certificates.md#rotate-the-ca).",
+        " `etcd_ca_cert`. [Rotate the CA](../operations/certificates.md#rotate-the-ca).",
         unset=f"`[1]`, or `[{EXTERNAL}]` with `etcd_ca_cert`",
         example=[1, 2],
         effect=_RESTART,
@@ -492,7 +492,7 @@ _BACKUP: Final = (
         "etcd_backup",
         backup_fields.BACKUP,
         "Back up the cluster. `true` takes a snapshot every hour, into a directory of the nodes."
-        " [Backups](operations/backup.md).",
+        " [Backups](../operations/backup.md).",
         unset="`false`, with a warning",
         example=True,
     ),
@@ -504,7 +504,7 @@ _BACKUP: Final = (
             "write it like { from: latest, number: 1 }",
         ),
         "Restore the whole cluster from a backup. What was written since the backup is lost; every"
-        " member keeps a copy of its former data. [Restore](operations/restore.md).",
+        " member keeps a copy of its former data. [Restore](../emergencies/restore.md).",
         example={"from": "latest", "number": 1},
         effect=Effect.RESTORE,
     ),

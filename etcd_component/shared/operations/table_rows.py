@@ -1,6 +1,6 @@
 """The rows of the table: which operations wait for which, and for which cure. `table` reads them.
 
-The first row that applies decides, and what no row names goes on. docs/half-done.md is generated
+The first row that applies decides, and what no row names goes on. docs/reference/half-done.md is generated
 from these rows, and tests/unit/table requires that each cell has an effect.
 """
 

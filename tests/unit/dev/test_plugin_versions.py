@@ -27,8 +27,8 @@ def test_the_tested_versions_are_those_of_the_tests() -> None:
     ("file", "pattern"),
     [
         ("dev/plugins/install", r"install_plugin {} (\S+)"),
-        ("docs/closed-networks.md", r"install resource {} v(\S+)"),
-        ("docs/closed-networks.md", r"pulumi-resource-{}-v([0-9.]+)-linux"),
+        ("docs/plan/closed-networks.md", r"install resource {} v(\S+)"),
+        ("docs/plan/closed-networks.md", r"pulumi-resource-{}-v([0-9.]+)-linux"),
     ],
 )
 def test_a_plugin_has_the_version_of_its_sdk(name: str, file: str, pattern: str) -> None:

@@ -102,8 +102,8 @@ def test_the_lab_has_the_modules_of_its_tested_release(minor):
 def test_the_manual_has_its_releases(minor):
     floor = minor.upgrade_floor and f"older than {minor.upgrade_floor}"
     named = [
-        ("docs/lab.md", minor.tested_release, "to the lab's releases"),
-        ("docs/tested.md", minor.tested_release, "once its tests have passed"),
+        ("docs/start/lab.md", minor.tested_release, "to the lab's releases"),
+        ("docs/contributing/tested.md", minor.tested_release, "once its tests have passed"),
         ("docs/operations/versions.md", releases.newest(minor.name), "to the table of checksums"),
         ("docs/operations/versions.md", floor, "to what an upgrade refuses"),
     ]
@@ -123,8 +123,8 @@ def test_what_is_said_of_all_minor_versions_includes_the_newest():
         for file in (
             *SOURCES,
             ROOT / "README.md",
-            ROOT / "docs/limits.md",
-            ROOT / "docs/adoption.md",
+            ROOT / "docs/start/limits.md",
+            ROOT / "docs/move-in/adoption.md",
         )
         for found in claim.finditer(file.read_text())
         if found[1] != newest

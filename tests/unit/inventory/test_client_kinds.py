@@ -12,7 +12,7 @@ from tests.unit.inventory.test_access import APP, group
 
 K8S = {"kind": "kubernetes"}
 TOOL = {"kind": "generic", "prefix": "/tool/", "login": "certificate"}
-PAGE = (Path(__file__).parents[3] / "docs/operations/connect-clients.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/clients/connect-clients.md").read_text()
 
 
 def test_each_program_of_the_manual_gets_its_prefix_as_written(cluster):

@@ -23,7 +23,7 @@ from etcd_component.monitoring.dashboards.shape import SELECTOR, Colour, Kind, N
 from etcd_component.monitoring.dashboards.vmui import vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
-METRICS = (Path(__file__).parents[3] / "docs/metrics.md").read_text()
+METRICS = (Path(__file__).parents[3] / "docs/reference/metrics.md").read_text()
 
 
 def monitored(count: int, *, exporter: bool = False, cluster: str = "etcd") -> MonitoredCluster:

@@ -807,7 +807,7 @@ def test_the_json_output_is_documented_and_contains_no_secret(three: DesiredClus
     document = formats.as_json("test", [analyze(healthy(three)), everything_wrong(three)])
     assert document["exit"] == 1
     assert [entry["exit"] for entry in document["clusters"]] == [0, 1]
-    page = (Path(__file__).parents[3] / "docs" / "status.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/status.md").read_text()
 
     def keys(value: Any) -> set[str]:
         if isinstance(value, dict):
@@ -821,7 +821,7 @@ def test_the_json_output_is_documented_and_contains_no_secret(three: DesiredClus
 
 def test_every_finding_is_documented() -> None:
     source = "".join(file.read_text() for file in Path(status.__file__).parent.glob("*.py"))
-    page = (Path(__file__).parents[3] / "docs" / "status.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/status.md").read_text()
     documented = {
         key
         for line in page.splitlines()

@@ -167,7 +167,7 @@ def test_each_trouble_has_a_cell_and_so_a_check_that_observes_it():
 
 def test_a_search_for_a_name_finds_one_row_and_the_manual():
     source = Path(table_rows.__file__).read_text()
-    page = (Path(__file__).parents[3] / "docs/half-done.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/half-done.md").read_text()
     for row in table_rows.ROWS:
         assert re.fullmatch(r"[a-z]+(-[a-z]+)+", row.name)
         assert source.count(f'"{row.name}"') == 1

@@ -78,7 +78,11 @@ def test_lost_packets_are_no_limit(losses):
 
 @pytest.mark.parametrize(
     ("second", "kind"),
-    [(links.REFUSED, "not-running"), (links.REJECTED, "unreachable"), (links.DROPPED, "unreachable")],
+    [
+        (links.REFUSED, "not-running"),
+        (links.REJECTED, "unreachable"),
+        (links.DROPPED, "unreachable"),
+    ],
 )
 def test_rejection_is_not_taken_for_a_stopped_etcd(tmp_path, monkeypatch, no_links, second, kind):
     monkeypatch.setattr(client, "_is_rejected", no_links.is_rejected)
