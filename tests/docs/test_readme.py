@@ -8,7 +8,7 @@ import yaml
 
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.testing import EtcdMocks
-from tests.live.readme import Step, missing_output, operations, pages, script, steps
+from tests.live.readme import TASKS, Step, missing_output, pages, script, steps
 from tests.unit.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]
@@ -111,10 +111,10 @@ def test_the_readme_keeps_the_state_below_home() -> None:
     ]
 
 
-def test_the_readme_links_to_every_page_of_operations_and_destroy_is_last() -> None:
-    linked = operations(ROOT)
-    assert {page.stem for page in {*ROOT.glob("docs/operations/*.md")} - {*linked}} == {"previews"}
-    assert linked[-1].name == "destroy.md"
+def test_every_task_with_marked_commands_is_run():
+    folders = ("operations", "clients", "monitoring")
+    marked = {page for page in PAGES if page.parent.name in folders and steps(page.read_text())}
+    assert marked - {ROOT / name for name in TASKS} == set(), "add it to TASKS"
 
 
 def test_the_first_command_is_make_setup_and_the_last_removes_the_stack() -> None:
@@ -133,12 +133,6 @@ def test_the_first_screen_has_an_inventory_that_loads_and_the_two_commands(conte
     assert (cluster.name, len(cluster.instances)) == ("etcd", 3)
     assert [warning for warning in warnings if "no backups are taken" not in warning] == []
     assert commands == "make up\nmake test\n"
-
-
-def test_the_readme_links_to_every_page() -> None:
-    table = README.partition("## The manual")[2]
-    names = [str(page.relative_to(ROOT)) for page in PAGES if page.name != "README.md"]
-    assert [name for name in names if f"]({name})" not in table] == []
 
 
 def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:

@@ -1,8 +1,7 @@
 """Run the commands of the README in one shell, in order.
 
 Its preview and status need a cluster, so they run after the quickstart. The pages of
-`docs/operations` follow, in the order in which its table links them. A comment before a code block
-says what the block is:
+`TASKS` follow. A comment before a code block says what the block is:
 
 - `<!-- run -->`: commands, one a line, without a prompt, so that they can be copied
 - `<!-- output -->`: what the commands of the block before print; `...` stands for lines left out
@@ -22,10 +21,21 @@ from pathlib import Path
 
 from dev.driver.stack import CHECKOUT
 
+TASKS = (
+    "docs/operations/change-a-setting.md",
+    "docs/clients/connect-clients.md",
+    "docs/operations/check-health.md",
+    "docs/operations/defrag.md",
+    "docs/operations/backup.md",
+    "docs/emergencies/restore.md",
+    "docs/monitoring/set-up-monitoring.md",
+    "docs/operations/destroy.md",
+)
+"""The pages whose commands run on the cluster of the quickstart, in this order."""
+
 _SECONDS = 600
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")
 _BLOCK = re.compile(r"<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```", re.DOTALL)
-_TASK = re.compile(r"^\| \[.*?\]\((docs/[\w/-]+\.md)[#)]", re.MULTILINE)
 _SEPARATOR = "@@@ "
 _VARIES = re.compile(
     r"\d+(\.\d+)?(ms|µs|s)\b|\d+(?= (to )?(create|update|delete)d?$)"
@@ -49,17 +59,11 @@ class Step:
     same_block: bool = False
 
 
-def operations(root: Path) -> list[Path]:
-    """The pages of `docs/operations`, in the order of the README's table; each once."""
-    readme = (root / "README.md").read_text()
-    return [root / name for name in dict.fromkeys(_TASK.findall(readme))]
-
-
 def pages(root: Path) -> str:
     """The README and all pages of operations, in the order in which a reader follows them."""
     readme = (root / "README.md").read_text()
     (example,) = _NEEDS_A_CLUSTER.findall(readme)
-    tasks = (page.read_text() for page in operations(root))
+    tasks = ((root / page).read_text() for page in dict.fromkeys(TASKS))
     return "\n".join([readme.replace(example, ""), example, *tasks])
 
 
