@@ -12,13 +12,14 @@ UNREADABLE: Final = 3
 
 _S3 = "--s3-credentials --use-proxy"
 _SETTINGS = "--inventory --ssh-user --ssh-key"
+_ANSWERS: Final = "--backend --passphrase-file --host-key --files-only"
 _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 
 # By name: `module.function`, which gets the arguments by their names; arguments; purpose.
 # fmt: off
 COMMANDS: Final = {
-    "init": ("init.run", "folder --node --ssh-user --ssh-key --stack --typed --source",
-        "write a new project; overwrites nothing"),
+    "init": ("init.run", f"folder --node --ssh-user --ssh-key --stack --typed --source {_ANSWERS}",
+        "write a new project and set it up; overwrites nothing"),
     "inspect": ("inspect.run",
         f"hosts --ssh-user --ssh-port --ssh-key {_PASSWORD} --new-cluster",
         "print an inventory that adopts or replaces a running cluster; changes nothing"),
@@ -80,8 +81,13 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
+    "--backend": ("PLACE", "a directory for the state, or a URL such as s3://BUCKET",
+        {"dest": "place"}),
     "--cluster": ("NAME", "the cluster, if the stack has several", {}),
     "--compact": ("", "first drop all history; watchers that lag must read their keys again", {}),
+    "--files-only": ("", "only write the files, and ask nothing", {}),
+    "--host-key": ("FINGERPRINT", "trust the host key SHA256:...; repeat it for each",
+        {"action": "append", "dest": "host_keys"}),
     "--identity": ("FILE", "age's private key, if not that of the passphrase", {"type": Path}),
     "--inventory": ("FILE", "an inventory, instead of the stack's own or its state", {}),
     "--json": ("", "print JSON", {"dest": "print_json"}),
@@ -93,7 +99,9 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
     "--old": ("HOST", "a machine of the old etcd; by default the new cluster's",
         {"action": "append"}),
-    "--passphrase-file": ("FILE", "the passphrase of backups, if not the stack's", {"type": Path}),
+    "--passphrase-file": ("FILE",
+        "a file with the passphrase: for init that of the state, else that of backups",
+        {"type": Path}),
     "--port": ("PORT", "on this machine; default %(default)s", {"type": int, "default": 8427}),
     "--root-password-file": ("FILE", "a file with root's password in the existing etcd",
         {"type": Path}),

@@ -1,134 +1,188 @@
-"""The command `init`: writes a project that is ready for `pulumi up`."""
+"""The command `init`: writes a project, and sets it up until only `pulumi up` is left."""
 
-import json
+import contextlib
+import os
 import re
 import shlex
+import shutil
 from collections.abc import Sequence
-from os.path import lexists
+from dataclasses import dataclass, replace
 from pathlib import Path
-from urllib.parse import unquote, urlsplit
+from typing import Any
 
-import yaml
-
-from etcd_component.cli import installation, terminal
-from etcd_component.cli.stack import AGENT, checked, inventory_of
+from etcd_component.cli import preflight, terminal
+from etcd_component.cli.setup import dialog, environment, passphrase, state, trust
+from etcd_component.cli.setup.files import Blueprint
+from etcd_component.cli.stack import AGENT, Stack, checked
 from etcd_component.inventory.stack_config import KEYS
-from etcd_component.model import tested_versions
 from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
 
-_EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
-"""Reserved for documentation (RFC 5737), so that they are no real machine's."""
 
-_PROJECT = """\
-name: {name}
-description: etcd clusters on plain Linux machines
-runtime:
-  name: python
-  options:
-    virtualenv: venv
-stackConfigDir: stacks
-"""
-_FROM_INVENTORY = '''\
-"""The etcd clusters of the stack's inventory."""
+@dataclass(frozen=True, slots=True)
+class _Answers:
+    """The flags that answer questions, with absolute paths."""
 
-from etcd_component import run_stack
-
-run_stack()
-'''
-_TYPED = '''\
-"""An etcd cluster. Addresses and keys may be outputs of other resources."""
-
-import pulumi
-from etcd_component import EtcdCluster, EtcdClusterArgs, NodeArgs, SshArgs
-
-nodes = [
-{nodes}]
-ssh = SshArgs({ssh})
-cluster = EtcdCluster("etcd", EtcdClusterArgs(nodes=nodes, ssh=ssh, safeguard=True, defrag=True))
-pulumi.export("endpoints", cluster.endpoints)
-'''
+    place: str | None
+    passphrase_file: Path | None
+    host_keys: Sequence[str]
 
 
 def run(
-    folder: Path,
-    stack: str,
     *,
-    nodes: Sequence[str] | None,
-    ssh_user: str | None,
-    ssh_key: str | None,
-    typed: bool,
-    source: str | None,
-) -> None:
-    """Write all files, or none if one of them exists. Raises ReportedError."""
-    if not re.fullmatch(r"[\w.-]{1,100}", stack, re.ASCII):
-        raise ReportedError(f"--stack {stack} is no name; use letters, digits, '-', '_' and '.'")
-    ssh_user = ssh_user and checked("--ssh-user", KEYS["sshUser"], ssh_user)
-    key = str(Path(ssh_key).expanduser().absolute()) if ssh_key and ssh_key != AGENT else None
-    inventory = inventory_of(nodes or _EXAMPLES, etcd_safeguard=True, etcd_defrag=True)
-    name = re.sub(r"[^\w.-]+", "-", folder.resolve().name, flags=re.ASCII) or "etcd"
-    stack_file = f"stacks/Pulumi.{stack}.yaml"
-    config = {"etcd:inventory": inventory, "etcd:sshUser": ssh_user, "etcd:sshPrivateKeyFile": key}
-    config = {setting: value for setting, value in config.items() if value and not typed}
-    files = {
-        "Pulumi.yaml": _PROJECT.format(name=json.dumps(name)),
-        "__main__.py": _typed(nodes or _EXAMPLES, ssh_user, key) if typed else _FROM_INVENTORY,
-        "requirements.txt": _requirements(source or installation.source()),
-        stack_file: yaml.safe_dump({"config": config}, sort_keys=False),
-    }
-    _write(folder, files)
-    terminal.show(f"Wrote {', '.join(files)}.")
-    if not nodes:
-        terminal.show(
-            f"Write your machines' addresses into {'__main__.py' if typed else stack_file}."
-        )
-    steps = (
-        f"cd {shlex.quote(str(folder))}",
-        "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
-        f"pulumi stack init {stack}",
-        "etcd-cluster up",
+    place: str | None,
+    passphrase_file: Path | None,
+    host_keys: Sequence[str] | None,
+    files_only: bool,
+    **project: Any,
+) -> int:
+    """Write the files; for a person or with answers, do the rest. Raises ReportedError."""
+    blueprint = _checked(Blueprint(**project))
+    has_answers = bool(place or passphrase_file or host_keys)
+    if files_only and has_answers:
+        raise ReportedError("--files-only takes no --backend, --passphrase-file or --host-key")
+    if files_only or not (has_answers or dialog.has_person()):
+        blueprint.write()
+        _show_manual_steps(blueprint)
+        return 0
+    answers = _Answers(
+        place if not place or "://" in place else str(_absolute(place)),
+        passphrase_file and _absolute(passphrase_file),
+        host_keys or (),
     )
-    terminal.show("Choose where the state is kept, such as with `pulumi login --local`, and export")
-    terminal.show(
-        "PULUMI_CONFIG_PASSPHRASE_FILE with the path of a file that has a new passphrase."
-    )
-    terminal.show(
-        "With the machines' host keys in ~/.ssh/known_hosts, run:\n",
-        *(f"  {step}" for step in steps),
-    )
-
-
-def _typed(nodes: Sequence[str], user: str | None, key: str | None) -> str:
-    ssh = {"user": user, "private_key_file": key}
-    lines = (f'    NodeArgs(seq={seq}, address="{node}"),\n' for seq, node in enumerate(nodes, 1))
-    values = (f"{name}={json.dumps(value)}" for name, value in ssh.items() if value)
-    return _TYPED.format(nodes="".join(lines), ssh=", ".join(values))
-
-
-def _requirements(source: str) -> str:
-    pins = "".join(f"{name}=={version}\n" for name, version in tested_versions.PACKAGES.items())
-    return f"{installation.NAME} @ {_url(source)}\n# The versions that it was tested with.\n{pins}"
-
-
-def _url(source: str) -> str:
-    """The URL for pip. Never the bare name, which anybody could register on PyPI."""
-    fix = "name its wheel, directory or git+URL with --source"
-    if not source:
-        raise ReportedError(f"it is not known where this package came from; {fix}")
-    url = source if "://" in source else Path(source).resolve().as_uri()
-    if url.startswith("file:") and not Path(unquote(urlsplit(url).path)).exists():
-        raise ReportedError(f"the package is not at {url}; {fix}")
-    # Older pips, such as 23.2, reject a Git URL without a host.
-    return re.sub(r"^git\+file:///", "git+file://localhost/", url)
-
-
-def _write(folder: Path, files: dict[str, str]) -> None:
-    if taken := [name for name in (*files, "Pulumi.yml") if lexists(folder / name)]:
-        raise ReportedError(f"{folder} has {', '.join(taken)} already; choose another directory")
-    ignored = {} if lexists(folder / ".gitignore") else {".gitignore": "venv/\n__pycache__/\n"}
+    _require_usable(blueprint.stack, answers)
+    if blueprint.is_written:
+        blueprint.require_same()
+    else:
+        blueprint.write()
     try:
-        (folder / "stacks").mkdir(parents=True, exist_ok=True)
-        for name, text in (files | ignored).items():
-            with (folder / name).open("x", encoding="utf-8") as stream:
-                stream.write(text)
-    except OSError as error:
-        raise ReportedError(f"cannot write to {folder}: {error.strerror}") from None
+        _set_up(blueprint, answers)
+    except (KeyboardInterrupt, EOFError):
+        terminal.say("", f"init: interrupted. {_way_on(blueprint, answers)}")
+        raise KeyboardInterrupt from None
+    except (ReportedError, OSError) as error:
+        terminal.say("", f"init: {error}", "", _way_on(blueprint, answers))
+        return 1
+    return 0
+
+
+def _absolute(path: str | Path) -> Path:
+    return Path(path).expanduser().absolute()
+
+
+def _checked(given: Blueprint) -> Blueprint:
+    if not re.fullmatch(r"[\w.-]{1,100}", given.stack, re.ASCII):
+        fix = "use letters, digits, '-', '_' and '.'"
+        raise ReportedError(f"--stack {given.stack} is no name; {fix}")
+    if given.nodes and _resembles_node(str(given.folder), given.nodes):
+        terminal.say(
+            f"warning: {given.folder} is taken as the project's directory. If it is a machine,"
+            " delete that directory, and write --node before each address."
+        )
+    return replace(
+        given,
+        ssh_user=given.ssh_user and checked("--ssh-user", KEYS["sshUser"], given.ssh_user),
+        ssh_key=str(_absolute(given.ssh_key)) if given.ssh_key and given.ssh_key != AGENT else None,
+    )
+
+
+def _resembles_node(name: str, nodes: Sequence[str]) -> bool:
+    """Whether it looks like an address or a domain name, or like a node with another number."""
+    is_address = re.fullmatch(r"[\w-]+(\.[\w-]+)+|\[?\w*(:\w*){2,}\]?", name)
+    own, *others = (re.sub(r"\d+|(?<=-)[a-z]$", "0", each) for each in (name, *nodes))
+    return bool(is_address) or own in others
+
+
+def _require_usable(stack: str, answers: _Answers) -> None:
+    for fingerprint in answers.host_keys:
+        if not re.fullmatch(r"SHA256:[A-Za-z0-9+/]{43}", fingerprint):
+            raise ReportedError("--host-key takes SHA256:..., as `ssh-keygen -l` prints it")
+    if not shutil.which("pulumi"):
+        raise ReportedError(f"{backend.NOT_INSTALLED}, or add --files-only")
+    selected = os.environ.get("PULUMI_STACK") or stack
+    if selected.rpartition("/")[2] != stack:
+        raise ReportedError(
+            f"PULUMI_STACK has set this shell up for the stack {selected}, and not for {stack};"
+            " use a new shell without it"
+        )
+
+
+def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
+    stack, inside = blueprint.stack, replace(blueprint, folder=Path())
+    enter = _enter(blueprint)
+    with contextlib.chdir(blueprint.folder), contextlib.ExitStack() as held:
+        environment.install()
+        place = state.choose(stack, Path(blueprint.stack_file), answers.place)
+        # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
+        if inside.lacks_nodes:
+            heading = f"Write your machines' addresses into {inside.file_of_nodes}. Then run:"
+            again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
+            dialog.explain(heading, *enter, again)
+            return
+        file, is_new = answers.passphrase_file, not place.has_stack
+        provides = place.needs_passphrase and (file or not passphrase.is_in_shell())
+        if provides:
+            file = held.enter_context(passphrase.provided(stack, file, is_new=is_new))
+        backend.select_stack(stack, create=is_new)
+        terminal.show(f"{'Created' if is_new else 'Selected'} the stack {stack}.")
+        _check_nodes(inside, answers.host_keys)
+    if provides:
+        dialog.explain(
+            "`pulumi` asks for the passphrase, but `etcd-cluster` needs it in a file that only you"
+            " can read. In each new shell, this gives it to both:",
+            f"export {passphrase.FILE_VARIABLE}={shlex.quote(str(file or 'FILE'))}",
+        )
+    heading = "The project is ready. This shows a preview, and asks before it applies it:"
+    dialog.explain(heading, *enter, *_proxy_exception(), "pulumi up")
+
+
+def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> None:
+    flags: dict[str, Any] = {}
+    if blueprint.is_typed:
+        if not blueprint.nodes:
+            dialog.explain("No machine was checked: for a typed program, name them with --node.")
+            return
+        flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
+    trust.establish(*Stack(blueprint.stack, **flags).declared_logins(), fingerprints)
+    dialog.explain("Checking the machines ...")
+    if preflight.run(blueprint.stack, **flags):
+        raise ReportedError("not all machines have passed the preflight; the lines above say why")
+
+
+def _proxy_exception() -> list[str]:
+    """The line without which Pulumi's Python would reach its own engine through an HTTP proxy."""
+    has_proxy = any(os.environ.get(f"{kind}_proxy") for kind in ("http", "https", "grpc"))
+    direct = os.environ.get("no_proxy") or "localhost"
+    if not has_proxy or {"127.0.0.1", "*"} & set(direct.split(",")):
+        return []
+    return [f"export no_proxy={shlex.quote(f'{direct},127.0.0.1')}"]
+
+
+def _enter(blueprint: Blueprint) -> list[str]:
+    return [] if blueprint.folder.samefile(".") else [f"cd {shlex.quote(str(blueprint.folder))}"]
+
+
+def _stack_flag(stack: str) -> list[str]:
+    return [] if stack == "prod" else ["--stack", stack]
+
+
+def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
+    if blueprint.is_typed or answers != _Answers(None, None, ()):
+        return "What is done is kept. To go on, repeat the command."
+    words = ["etcd-cluster", "init", str(blueprint.folder), *_stack_flag(blueprint.stack)]
+    return f"What is done is kept. To go on, run:\n  {shlex.join(words)}"
+
+
+def _show_manual_steps(blueprint: Blueprint) -> None:
+    if blueprint.lacks_nodes:
+        terminal.show(f"Write your machines' addresses into {blueprint.file_of_nodes}.")
+    dialog.explain(
+        "Typed on a terminal, `etcd-cluster init` in the project does the rest. To do it yourself,"
+        " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
+        *_enter(blueprint),
+        "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
+        "pulumi login --local",
+        f"export {passphrase.FILE_VARIABLE}=FILE_WITH_A_NEW_PASSPHRASE",
+        f"pulumi stack init {blueprint.stack}",
+        "pulumi up",
+    )

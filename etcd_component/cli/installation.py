@@ -32,3 +32,9 @@ def source() -> str:
     if vcs := origin.get("vcs_info"):
         url = f"{vcs['vcs']}+{url}@{vcs['commit_id']}"
     return f"{url}#subdirectory={origin['subdirectory']}" if "subdirectory" in origin else url
+
+
+def installer() -> str:
+    """The program that has installed this copy, such as `pip` or `uv`; empty if unknown."""
+    records = (each.read_text("INSTALLER") for each in metadata.distributions(name=NAME))
+    return (next(records, None) or "").strip()

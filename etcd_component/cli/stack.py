@@ -24,7 +24,7 @@ from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.plan import adoption
-from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys
+from etcd_component.ssh import DEFAULT_USER, Login, LoginError, LoginSettings, keys
 from etcd_component.state import backend
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export
@@ -121,6 +121,14 @@ class Stack:
             for each in configuration.clusters
         )
         return replace(configuration, clusters=tuple(completed))
+
+    def declared_logins(self) -> tuple[LoginSettings, list[Login]]:
+        """Its settings for SSH, and its inventory's logins before any key is looked up."""
+        declared = load(self._get, os.environ, previous=self.previous, offline=True)
+        diagnostics = Diagnostics()
+        settings = parse_settings(self._get, os.environ, diagnostics)
+        diagnostics.raise_errors()
+        return settings.context.login_settings, [node.login for node in declared.nodes.values()]
 
     def clusters(self, otherwise: str) -> Sequence[Cluster]:
         """Its clusters; `otherwise` is the advice if there is none."""

@@ -71,14 +71,18 @@ def select(
     return texts[0]
 
 
+def name_of(host_config: HostConfig) -> str:
+    """The name of a host in known_hosts."""
+    host, port = host_config.host, host_config.port
+    return host_config.host_key_alias or (host if port == DEFAULT_PORT else f"[{host}]:{port}")
+
+
 def known_keys(host_config: HostConfig, file: Path) -> list[KnownKey]:
     """The lines of a known_hosts file for a host; none if the file is missing."""
     if not paths.exists(file):
         return []
-    host, port = host_config.host, host_config.port
-    name = host_config.host_key_alias or (host if port == DEFAULT_PORT else f"[{host}]:{port}")
     known = []
-    for line in _find(name, file).splitlines():
+    for line in _find(name_of(host_config), file).splitlines():
         fields = line.split()
         if not fields or fields[0].startswith("#"):
             continue

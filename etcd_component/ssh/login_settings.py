@@ -1,6 +1,6 @@
 """Logins from the inventory, the stack's settings and OpenSSH's configuration."""
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
@@ -41,6 +41,16 @@ class History:
         return replace(
             self, host_key=next(filter(None, pinned), None), bastions=(), has_moved=False
         )
+
+
+@dataclass(frozen=True, slots=True)
+class Hop:
+    """A machine or its bastion, before its host key is looked up."""
+
+    config: HostConfig
+    known_hosts: Sequence[Path]
+    """A new key is to be added to the first."""
+    bastion: Login | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +148,18 @@ class LoginSettings:
             host_key=options.get("host_key"),
             bastion=bastion,
         )
+
+    def hops(self, host: str, port: int | None, user: str | None) -> Iterator[Hop]:
+        """The bastion of a machine if it has one, then the machine. Raises LoginError.
+
+        The bastion's host key must be known by the time the machine is asked for.
+        """
+        host_config = self._host_config(host, port or self.port, user or self.user)
+        login = None
+        if bastion := self._bastion_config(host_config):
+            yield Hop(bastion, self._known_hosts(bastion))
+            login = self._bastion_login(bastion, History())
+        yield Hop(host_config, self._known_hosts(host_config), login)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
         read = partial(config.read_host_config, host, port=port, user=user, home=self.home)

@@ -1,6 +1,7 @@
 """Logs in to a machine that may still boot, and learns its host key on first use."""
 
 import base64
+import contextlib
 import hashlib
 import re
 from dataclasses import dataclass
@@ -8,6 +9,7 @@ from pathlib import Path
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import client, trial
+from etcd_component.ssh.config import DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import InspectionError
 
 _SECONDS = 15
@@ -32,6 +34,20 @@ def fingerprint(host_key: str) -> str:
     """The fingerprint of `ssh-ed25519 AAAA…`, as `ssh-keygen -l` prints it."""
     digest = hashlib.sha256(base64.b64decode(host_key.split()[1])).digest()
     return "SHA256:" + base64.b64encode(digest).decode().rstrip("=")
+
+
+def offered_key(host: HostConfig, bastion: Login | None) -> str:
+    """The host key of whatever answers, which is offered no key of ours. Raises InspectionError.
+
+    Unlike `ssh-keyscan`, this works through a bastion that gives no shell.
+    """
+    login = Login(host.host, host.port, host.user or DEFAULT_USER, bastion=bastion, first_use=True)
+    with client.prepared(login, dial_seconds=10) as ssh_client:
+        _, _, log = client.run_command(ssh_client, "exit 0", b"", 2 * _SECONDS)
+        with contextlib.suppress(FileNotFoundError):
+            if key := ssh_client.with_host_keys(login).host_key:
+                return key
+    raise InspectionError(log.strip().partition("\n")[0][:300].rstrip(".\r") or "no answer")
 
 
 def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:

@@ -73,6 +73,18 @@ def selected_stack() -> str:
     return _pulumi("", "find the name", ["stack", "--show-name"]).strip()
 
 
+def summary(stack: str, environment: Mapping[str, str]) -> Mapping[str, Any] | None:
+    """The stack's entry in `pulumi stack ls`; None if the project has no such stack."""
+    text = _pulumi(stack, "look for the state", ["stack", "ls", "--json"], environment=environment)
+    return next((each for each in json.loads(text) if each["name"] == stack), None)
+
+
+def select_stack(stack: str, *, create: bool) -> None:
+    """Make it the stack that `pulumi` acts on in this project, also in other shells."""
+    action, command = ("create the state", "init") if create else ("select the state", "select")
+    _pulumi(stack, action, ["stack", command])
+
+
 def _pulumi(
     stack: str,
     action: str,

@@ -1,0 +1,1 @@
+"""The steps of `init`. Each does only what is still missing."""

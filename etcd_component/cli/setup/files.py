@@ -1,0 +1,178 @@
+"""The files of a new project."""
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from os.path import lexists
+from pathlib import Path
+from urllib.parse import unquote, urlsplit
+
+import yaml
+
+from etcd_component.cli import installation, terminal
+from etcd_component.cli.stack import inventory_of
+from etcd_component.model import tested_versions
+from etcd_component.model.errors import ReportedError
+
+_EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
+"""Reserved for documentation (RFC 5737), so that they are no real machine's."""
+
+_PROJECT = """\
+name: {name}
+description: etcd clusters on plain Linux machines
+runtime:
+  name: python
+  options:
+    virtualenv: venv
+stackConfigDir: stacks
+"""
+_FROM_INVENTORY = '''\
+"""The etcd clusters of the stack's inventory."""
+
+import pulumi
+from etcd_component import run_stack
+
+try:
+    run_stack()
+except pulumi.RunError as refusal:
+    pulumi.error(str(refusal))
+    raise SystemExit(32) from None  # With this code, Pulumi adds no error of its own.
+'''
+_TYPED = '''\
+"""An etcd cluster. Addresses and keys may be outputs of other resources."""
+
+import pulumi
+from etcd_component import EtcdCluster, EtcdClusterArgs, NodeArgs, SshArgs
+
+nodes = [
+{nodes}]
+ssh = SshArgs({ssh})
+args = EtcdClusterArgs(nodes=nodes, ssh=ssh, safeguard=True, defrag=True, backup=True)
+cluster = EtcdCluster("etcd", args)
+pulumi.export("endpoints", cluster.endpoints)
+'''
+
+
+@dataclass(frozen=True, slots=True)
+class Blueprint:
+    """What the command line says about a project. All methods raise ReportedError."""
+
+    folder: Path
+    stack: str
+    nodes: Sequence[str] | None
+    ssh_user: str | None
+    ssh_key: str | None
+    """An absolute path."""
+    typed: bool
+    source: str | None
+
+    @property
+    def stack_file(self) -> str:
+        """Its path in the project."""
+        return f"stacks/Pulumi.{self.stack}.yaml"
+
+    @property
+    def is_written(self) -> bool:
+        """Whether the folder has a project that `init` wrote."""
+        is_required = installation.NAME in self._read("requirements.txt")
+        return is_required and "virtualenv: venv" in self._read("Pulumi.yaml")
+
+    @property
+    def is_typed(self) -> bool:
+        """Whether the written program declares its cluster in Python."""
+        return "run_stack" not in self._read("__main__.py")
+
+    @property
+    def file_of_nodes(self) -> str:
+        """The written file that names the machines."""
+        return "__main__.py" if self.is_typed else self.stack_file
+
+    @property
+    def lacks_nodes(self) -> bool:
+        """Whether the written project still has an address that is only an example."""
+        return not self.nodes and any(self._has(self.file_of_nodes, each) for each in _EXAMPLES)
+
+    def write(self) -> None:
+        """Write all files, or none if one of them exists."""
+        nodes, user, key = self.nodes or _EXAMPLES, self.ssh_user, self.ssh_key
+        inventory = inventory_of(nodes, etcd_safeguard=True, etcd_defrag=True, etcd_backup=True)
+        name = re.sub(r"[^\w.-]+", "-", self.folder.resolve().name, flags=re.ASCII) or "etcd"
+        config = {"etcd:inventory": inventory, "etcd:sshUser": user, "etcd:sshPrivateKeyFile": key}
+        config = {setting: value for setting, value in config.items() if value and not self.typed}
+        settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
+        files = {
+            "Pulumi.yaml": _PROJECT.format(name=json.dumps(name)),
+            "__main__.py": _typed(nodes, user, key) if self.typed else _FROM_INVENTORY,
+            "requirements.txt": _requirements(self.source or installation.source()),
+            self.stack_file: re.sub(r":\n +(etcd_seq: \d+)", r": { \1 }", settings),
+        }
+        _write(self.folder, files)
+        terminal.show(f"Wrote {', '.join(files)}.")
+
+    def require_same(self) -> None:
+        """Refuse a flag that the written project contradicts, because no file is overwritten."""
+        if not (self.folder / self.stack_file).exists():
+            raise ReportedError(
+                f"{self.folder} is a project without {self.stack_file}; write that file, or name"
+                " one of its stacks with --stack"
+            )
+        expected = [
+            *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
+            ("--ssh-user", self.file_of_nodes, self.ssh_user),
+            ("--ssh-key", self.file_of_nodes, self.ssh_key),
+            ("--typed", "__main__.py", "EtcdCluster" if self.typed else None),
+            ("--source", "requirements.txt", self.source and _url(self.source)),
+        ]
+        for flag, file, value in expected:
+            if value and not self._has(file, value):
+                raise ReportedError(
+                    f"{self.folder / file} exists already, and does not have {value}; edit that"
+                    f" file, or leave out {flag}"
+                )
+
+    def _has(self, file: str, value: str) -> bool:
+        return bool(re.search(rf"(?i)(?<![\w.-]){re.escape(value)}(?![\w.-])", self._read(file)))
+
+    def _read(self, file: str) -> str:
+        try:
+            return (self.folder / file).read_text("utf-8", "replace")
+        except OSError:
+            return ""
+
+
+def _typed(nodes: Sequence[str], user: str | None, key: str | None) -> str:
+    ssh = {"user": user, "private_key_file": key}
+    lines = (f'    NodeArgs(seq={seq}, address="{node}"),\n' for seq, node in enumerate(nodes, 1))
+    values = (f"{name}={json.dumps(value)}" for name, value in ssh.items() if value)
+    return _TYPED.format(nodes="".join(lines), ssh=", ".join(values))
+
+
+def _requirements(source: str) -> str:
+    pins = "".join(f"{name}=={version}\n" for name, version in tested_versions.PACKAGES.items())
+    return f"{installation.NAME} @ {_url(source)}\n# The versions that it was tested with.\n{pins}"
+
+
+def _url(source: str) -> str:
+    """The URL for pip. Never the bare name, which anybody could register on PyPI."""
+    fix = "name its wheel, directory or git+URL with --source"
+    if not source:
+        raise ReportedError(f"it is not known where this package came from; {fix}")
+    url = source if "://" in source else Path(source).resolve().as_uri()
+    if url.startswith("file:") and not Path(unquote(urlsplit(url).path)).exists():
+        raise ReportedError(f"the package is not at {url}; {fix}")
+    # Older pips, such as 23.2, reject a Git URL without a host.
+    return re.sub(r"^git\+file:///", "git+file://localhost/", url)
+
+
+def _write(folder: Path, files: dict[str, str]) -> None:
+    if taken := [name for name in (*files, "Pulumi.yml") if lexists(folder / name)]:
+        raise ReportedError(f"{folder} has {', '.join(taken)} already; choose another directory")
+    ignored = {} if lexists(folder / ".gitignore") else {".gitignore": "venv/\n__pycache__/\n"}
+    try:
+        (folder / "stacks").mkdir(parents=True, exist_ok=True)
+        for name, text in (files | ignored).items():
+            with (folder / name).open("x", encoding="utf-8") as stream:
+                stream.write(text)
+    except OSError as error:
+        raise ReportedError(f"cannot write to {folder}: {error.strerror}") from None
