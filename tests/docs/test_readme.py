@@ -103,23 +103,21 @@ def test_commands_can_be_copied_without_a_prompt(page: Path) -> None:
     assert [line for block in blocks for line in block.splitlines() if line.startswith("$ ")] == []
 
 
-def test_the_readme_keeps_the_state_below_home() -> None:
-    # Pulumi takes `~` from the list of users and not from HOME, which the live test sets.
-    todo = steps(pages(ROOT))
-    assert [step.command for step in todo if step.command.startswith("pulumi login")] == [
-        "pulumi login file://$HOME/etcd-state"
-    ]
-
-
 def test_every_task_with_marked_commands_is_run():
     folders = ("operations", "clients", "monitoring")
     marked = {page for page in PAGES if page.parent.name in folders and steps(page.read_text())}
     assert marked - {ROOT / name for name in TASKS} == set(), "add it to TASKS"
 
 
-def test_the_first_command_is_make_setup_and_the_last_removes_the_stack() -> None:
+def test_the_quickstart_has_four_commands_and_the_last_task_removes_the_stack() -> None:
     commands = [step.command for step in steps(pages(ROOT))]
-    assert commands[0] == "make setup"
+    assert [command.split()[0] for command in commands[:4]] == [
+        "uv",
+        "etcd-cluster",
+        "cd",
+        "pulumi",
+    ]
+    assert [command for command in commands if re.search(r"\bmake |activate| login", command)] == []
     assert commands[-1] == "pulumi stack rm prod --yes --preserve-config"
 
 

@@ -1,7 +1,6 @@
 """Run the commands of the README in one shell, in order.
 
-Its preview and status need a cluster, so they run after the quickstart. The pages of
-`TASKS` follow. A comment before a code block says what the block is:
+The pages of `TASKS` follow. A comment before a code block says what the block is:
 
 - `<!-- run -->`: commands, one a line, without a prompt, so that they can be copied
 - `<!-- output -->`: what the commands of the block before print; `...` stands for lines left out
@@ -43,7 +42,6 @@ _VARIES = re.compile(
     r"|(?<=healthy )\d+ \d+( [\d.]+ [KM]iB){2}|\d{4}-\d\d-\d\d$"
 )
 """Durations and numbers of resources; in a status, who leads, indexes, sizes and dates."""
-_NEEDS_A_CLUSTER = re.compile(r"^## A preview and a status\n.*?(?=^## )", re.DOTALL | re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -60,11 +58,8 @@ class Step:
 
 
 def pages(root: Path) -> str:
-    """The README and all pages of operations, in the order in which a reader follows them."""
-    readme = (root / "README.md").read_text()
-    (example,) = _NEEDS_A_CLUSTER.findall(readme)
-    tasks = ((root / page).read_text() for page in dict.fromkeys(TASKS))
-    return "\n".join([readme.replace(example, ""), example, *tasks])
+    """The README and the pages of tasks, in the order in which a reader follows them."""
+    return "\n".join((root / page).read_text() for page in ("README.md", *TASKS))
 
 
 def steps(text: str) -> list[Step]:

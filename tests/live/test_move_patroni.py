@@ -1,4 +1,4 @@
-"""docs/move-in/move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
+"""move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SHELL = 'eval "$(make -s env STACK=prod)"'
 
 
 class Reader:
-    """A user with a checkout, who has taken the first two steps of the quickstart."""
+    """A user with a checkout, a place for the state, and the host keys."""
 
     def __init__(self, lab, directory, etcdctl, old=OLD):
         self.old = old
@@ -46,11 +46,10 @@ class Reader:
             (programs / name).write_text(f'#!/bin/sh\nexec {shutil.which(name)} {options} "$@"\n')
             (programs / name).chmod(0o755)
         self.environment["PATH"] = f"{programs}:{self.environment['PATH']}"
-        readme = (CHECKOUT / "README.md").read_text()
-        start = readme[readme.index("**1. Requirements") : readme.index("**3. The stack")]
-        servers = " ".join(map(lab.naming.address, NUMBERS))
+        self.environment["PULUMI_BACKEND_URL"] = f"file://{home}"
+        servers = " ".join(map(lab.naming.address, (*old[:3], *NUMBERS)))
         scan = Step(f"ssh-keyscan {servers} >> ~/.ssh/known_hosts")
-        follow([*self._steps(start), scan], self.checkout, self.environment)
+        follow([Step("make setup"), scan], self.checkout, self.environment)
         parts = (CHECKOUT / "docs/move-in/move-patroni.md").read_text().split("\n### ")[1:]
         self.sections = [(part.partition("\n")[0], self._steps(part)) for part in parts]
 

@@ -1,28 +1,114 @@
-"""The commands in the README and in docs/operations work as documented."""
+"""The commands in the README and in the pages of tasks work as documented."""
 
 from __future__ import annotations
 
 import os
+import re
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
 
 from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
 from dev.lab import Lab
-from tests.live.readme import copy_checkout, follow, pages, steps
+from tests.live.readme import Step, copy_checkout, follow, pages, steps
+from tests.terminal import CTRL_C, converse
 
 pytestmark = pytest.mark.feature("quickstart")
 
+PASSPHRASE = "typed on a terminal"
+STATE = ("Place of the state", "")
+NEW = [("New passphrase:", PASSPHRASE), ("again:", PASSPHRASE)]
+UNLOCK = ("Passphrase of the stack", PASSPHRASE)
+TRUST = "Trust this key?"
+UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
+
+
+class Newcomer:
+    """A user with Pulumi, uv and an SSH key, and nothing of the checkout on PATH."""
+
+    def __init__(self, lab, home, etcdctl):
+        self.home, self.project = home, home / "my-etcd"
+        given = user_environment(lab, home, etcdctl.parent)
+        path = [each for each in engine_environment()["PATH"].split(":") if ".venv" not in each]
+        unset = ("PULUMI_CONFIG", "PULUMI_OPTION", "PULUMI_SKIP_CONFIRM", "XDG_", "PYTHON")
+        self.environment = {name: given[name] for name in given if not name.startswith(unset)} | {
+            "PATH": ":".join([f"{home}/.local/bin", *path, str(etcdctl.parent)]),
+            "UV_PYTHON": os.path.realpath(sys.executable),
+            "UV_SYSTEM_CERTS": "true",
+        }
+        if self.environment.pop("PULUMI_HOME", "").endswith(".pulumi-home"):
+            # An engine that was built here has stand-ins, and its host ignores `virtualenv`.
+            shutil.copytree(Path(given["PULUMI_HOME"], "plugins"), home / ".pulumi/plugins")
+            self.environment["PULUMI_PYTHON_CMD"] = str(self.project / "venv/bin/python")
+
+    def types(self, line, *answers, status=0):
+        return converse(line, answers, self.home, self.environment, status)
+
+    def follows(self, todo):
+        """In a new shell, without a terminal."""
+        follow(todo, self.project, self.environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"})
+
+
+@pytest.fixture
+def user(nodes, etcdctl, tmp_path):
+    return Newcomer(nodes, tmp_path / "home", etcdctl)
+
 
 @pytest.mark.core
-def test_commands_in_readme_and_operations_print_the_documented_output(
-    nodes: Lab, etcdctl: Path, tmp_path: Path
-) -> None:
+def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user):
     todo = steps(pages(CHECKOUT).replace(COMMITTED_SUBNET, f"{nodes.naming.subnet}."))
     assert len(todo) > 20, "the README lacks its `<!-- run -->` comments"
-    home, checkout = tmp_path / "home", tmp_path / "checkout"
-    follow(todo, copy_checkout(checkout), user_environment(nodes, home, etcdctl.parent))
+    install, init, enter, up = (step.command for step in todo[:4])
+    user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; {install}/*.whl")
+    screen = user.types(init, STATE, *NEW, ("Save it", "y"), *[(TRUST, "y")] * 3)
+    assert screen.count("preflight passed") == 3
+    assert screen.endswith(f"  cd {user.project}\n  {up}\n")
+    assert PASSPHRASE not in screen
+    user.types(f"{enter}; {up}", *UP)
+    user.follows(todo[4:])
+    assert not (user.home / ".pulumi/credentials.json").exists()
+
+
+@pytest.mark.slow
+def test_from_a_git_url_init_goes_on_after_each_mishap(nodes, user):
+    source, address = copy_checkout(user.home / "source"), nodes.address(0)
+    git = "git -C source -c user.name=t -c user.email=t@t"
+    user.types(f"{git} init -q; {git} add .; {git} commit -qm Add")
+    user.types(f"uv tool install --quiet git+file://{source}")
+    user.types("mkdir other; pulumi login file://$HOME/other")
+    login, known = user.home / ".pulumi/credentials.json", user.home / ".ssh/known_hosts"
+    before = login.read_text()
+
+    init = f"etcd-cluster init my-etcd --node {address} --ssh-user admin"
+    screen = user.types(init, ("/other]", "~/state"), ("New passphrase:", CTRL_C), status=3)
+    again = screen.partition("To go on, run:")[2].strip()
+    screen = user.types(again, *NEW, ("Save it", ""), (TRUST, ""), status=1)
+    assert not known.exists()
+    fingerprint = re.search(r"SHA256:\S+", screen)[0]
+    assert fingerprint in user.types(f"ssh-keyscan -t ed25519 {address} | ssh-keygen -lf -")
+
+    user.types(f"echo {address} $(ssh-keygen -yf .ssh/id_ed25519) >{known}")
+    screen = user.types(init, UNLOCK, status=1)
+    user.types(re.search(r"(?s)has changed.*?`(.*?)`", screen)[1])
+
+    # The node is its own bastion, and nothing listens on its port 23.
+    config = user.home / ".ssh/config"
+    jump = f"Host gate\nHostName {address}\nHostKeyAlias gate\nHost {address}\nProxyJump gate\n"
+    config.write_text(f"{jump}Port 23\n")
+    assert "start the machine" in user.types(again, UNLOCK, (TRUST, "y"), status=1)
+    config.write_text(jump)
+    assert "preflight passed" in user.types(f"{again} --host-key {fingerprint}", UNLOCK)
+    config.unlink()
+    user.types("cd my-etcd; pulumi up", *UP)
+    user.types(f"grep -rlF --exclude-dir=source '{PASSPHRASE}' .", status=1)
+    assert login.read_text() == before
+
+    (user.home / "secret").write_text(PASSPHRASE)
+    user.follows([Step("PULUMI_CONFIG_PASSPHRASE_FILE=~/secret etcd-cluster status")])
+    twin = init.replace("my-etcd", "twin/my-etcd")
+    assert "already has a stack" in user.types(f"{twin} --backend state", status=1)
 
 
 def user_environment(lab: Lab, home: Path, client: Path) -> dict[str, str]:
