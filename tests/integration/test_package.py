@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import sys
 import sysconfig
 import venv
 from collections.abc import Callable
@@ -62,7 +63,9 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
     uv_dir = subprocess.check_output([ROOT / "scripts" / "python", "--uv-dir"], text=True)
     path = os.pathsep.join(filter(None, [uv_dir.strip(), os.environ["PATH"]]))
     uv = ["env", f"PATH={path}", "uv", "--quiet", "--offline"]
-    subprocess.run([*uv, "build", "--wheel", "--out-dir", folder, ROOT], check=True)
+    # This builds the sdist, and the wheel from it.
+    build = ["build", "--no-build-isolation", "--python", sys.executable]
+    subprocess.run([*uv, *build, "--out-dir", folder, ROOT], check=True)
     (wheel,) = folder.glob("etcd_component-*.whl")
     made = folder / "venv"
     venv.create(made, with_pip=False)

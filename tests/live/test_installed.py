@@ -3,6 +3,7 @@
 import json
 import shutil
 import subprocess
+import sys
 import sysconfig
 import venv
 
@@ -45,6 +46,7 @@ class User:
             "PATH": ":".join([f"{home}/site/venv/bin", f"{home}/tool/bin", *path]),
             "PULUMI_BACKEND_URL": f"file://{home}",
             "PYTHONPATH": str(quick.pip(home / "quick")),
+            "UV_NO_BUILD_ISOLATION": "true",
             "UV_OFFLINE": "true",
             "XDG_RUNTIME_DIR": "",
         }
@@ -91,8 +93,9 @@ def user(nodes, etcdctl, tmp_path):
 def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     source = user.home / "source"
     ignore = shutil.ignore_patterns("__pycache__")
-    shutil.copytree(CHECKOUT / "etcd_component", source / "etcd_component", ignore=ignore)
-    for name in ("pyproject.toml", "README.md", "LICENSE"):
+    for name in ("etcd_component", "docs"):
+        shutil.copytree(CHECKOUT / name, source / name, ignore=ignore)
+    for name in ("pyproject.toml", "LICENSE", *CHECKOUT.glob("*.md")):
         shutil.copy(CHECKOUT / name, source)
     user("cd source; git init; git add .; git -c user.name=t -c user.email=t@t commit -qm Add")
     commit = user("git -C source rev-parse HEAD")
@@ -109,7 +112,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
 
 @pytest.mark.core
 def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, nodes):
-    user(f"uv build --wheel --out-dir . '{CHECKOUT}'")
+    user(f"uv build --python '{sys.executable}' --wheel --out-dir . '{CHECKOUT}'")
     user.init("./*.whl", f"--typed --node {nodes.address(0)}")
     assert user("etcd-cluster --version").split()[1] in user("cat requirements.txt")
     assert "--node ADDRESS" in user("etcd-cluster preflight", 3)
