@@ -123,3 +123,12 @@ def test_preflight_names_the_same_over_ipv6(cluster, nodes):
         eventually("the addresses work", lambda: "etcd-2" not in preflight(), 10)
         assert "port 2380 (rejected by a" in preflight("INPUT -p tcp --dport 2380 -j REJECT")
         assert "above 1400 bytes" in preflight("INPUT -m length --length 1401:65535 -j DROP")
+
+
+@pytest.mark.slow
+def test_failed_bootstrap_names_the_mtu(cluster, nodes):
+    two = cluster(2, waits={"start": 6, "peers": 1})
+    two.prepare_all()
+    with faults.small_mtu(nodes, 10), faults.small_mtu(nodes, 11):
+        two.join(1, founders=two.seqs)
+        assert "drops packets above 1400" in two.join(2, founders=two.seqs, check=False).stderr
