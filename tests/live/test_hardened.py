@@ -10,6 +10,7 @@ from dev.clients.etcdctl import served_certificate
 from dev.lab import hardened
 from dev.nodes.inspection import shell, traces
 from tests.live.hosts import names
+from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("preflight", "ssh"), pytest.mark.slow]
 
@@ -126,7 +127,7 @@ def test_life_of_a_cluster_on_hardened_machines(machines, project, connect):
     # The opened ports and the hardening outlast a reboot.
     machines.reboot(NUMBERS[1])
     assert_hardened(machines, 1)
-    shell(machines, NUMBERS[1], "systemctl is-system-running --wait", check=False)
+    eventually("etcd-1 is back", lambda: connect(stack).run("endpoint", "health").returncode == 0)
     assert "reclaimed in all" in stack.action("defrag")
     assert_healthy(stack, connect, 1, 2, 4)
 
