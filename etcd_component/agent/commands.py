@@ -303,6 +303,12 @@ COMMANDS = {
 }
 
 
+def _require_known_format(given: options.Options) -> None:
+    if data := formats.data_to_check(given):
+        data_disk.require_answer(getattr(given, "name", "") or "this machine", data)
+    formats.require_known_on_node(given)
+
+
 def _require_disks(run: Run) -> None:
     data = required_disks.recorded_data(run.paths)
     if data and required_disks.uses_data(run):
@@ -322,7 +328,7 @@ NODE = Program(
 Confirm `leave`, `uninstall` and `hand-back` with --name NAME --yes. Without them, they only show
 what would happen. Root's credentials are read from standard input, as one line of
 JSON: {"name": "root", "password": "..."}. A second line may have the previous password.""",
-    formats.require_known_on_node,
+    _require_known_format,
     lambda options: claim_file.terms(Paths(options.cluster)),
     _require_disks,
     "probes.survey:explain_run",

@@ -50,7 +50,7 @@ def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
     shell(nodes, THREE, "systemctl kill -s STOP etcd")
     with hanging_disk(nodes, ONE), hanging_program(nodes, TWO, "systemctl"):
         found, fix = look(stack)
-        commands = "etcd-node status & timeout -s KILL 30 etcd-node preflight 2>&1; wait"
+        commands = "etcd-node status & timeout 30 etcd-node preflight --data /data/etcd 2>&1; wait"
         print(own := shell(nodes, ONE, commands, check=False))
         shell(nodes, ONE, "systemctl stop silent-server")
         assert ("etcd-1", "disk-errors") in look(stack)[0]
@@ -73,11 +73,11 @@ def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
 
 @pytest.mark.slow
 def test_what_keeps_etcd_down_is_named(nodes, stack):
-    change_unit(nodes, TWO, "[Service]\nLimitNOFILE=9\nExecStartPre=\n")
+    change_unit(nodes, TWO, "[Service]\nLimitNOFILE=100\n")
     shell(nodes, THREE, "systemctl stop etcd; mount -o bind,ro /data/etcd /data/etcd")
     shell(nodes, THREE, "systemctl start --no-block etcd")
     with no_inodes(nodes, ONE):
-        eventually("it has failed", lambda: "open files" in shell(nodes, TWO, "journalctl -u etcd"))
+        eventually("it has failed", lambda: "too low" in shell(nodes, TWO, "journalctl -u etcd"))
         found, fix = look(stack)
     assert "out of inodes" in found["etcd-1", "disk-full"]
     assert {("etcd-2", "open-files"), ("etcd-3", "disk-read-only")} <= {*found}

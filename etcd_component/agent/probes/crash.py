@@ -30,7 +30,7 @@ _MACHINE = re.compile(
     r"|operation not permitted|ead-only file system|no space left|disk quota exceeded"
     r"|too many open files|cannot allocate memory|out of memory|ertificate|x509|private key|tls:"
     r"|failed to verify flags|error verifying flags|failed to load config|flag provided"
-    r"|no such host|/etc/etcd/|is not mounted"
+    r"|no such host|/etc/etcd/|is not mounted|file descriptor limit"
 )
 _DATA = re.compile(
     r"tocommit|inconsistency|orrupt|checksum|crc mismatch|CRC mismatch|page |freelist|bolt"

@@ -29,11 +29,12 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers
-from etcd_component.agent.probes import crash, runner, survey
+from etcd_component.agent.probes import crash, data_disk, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import (
     claim_file,
+    formats,
     install_program,
     node_state,
     required_disks,
@@ -42,7 +43,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, detached, host, mounts, systemd
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import print_json, rendered
+from etcd_component.shared.io.output import Refusal, print_json, rendered
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
@@ -78,14 +79,25 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     facts = Facts(held.owner, program, NO_CONFIGURATION, instance=held.name)
     data = required_disks.recorded_data(paths) or data
     parts: _Parts = {"mounts": lambda: _missing_disk(paths, data)}
-    # This goes first, because each use of a missing automount blocks.
-    if early := runner.gather(parts, _MOUNT_SECONDS)[0]:
+    # These go first, because each use of a missing automount blocks.
+    first: dict[str, Callable[[], Any]] = {
+        **parts,
+        "format": lambda: _format_refusal(data),
+        "state": lambda: node_state.read(paths),
+    }
+    early, _ = runner.gather(first, _MOUNT_SECONDS)
+    if early.get("format"):
+        raise early["format"]
+    if "mounts" in early:
         facts, parts = replace(facts, **early["mounts"]), {}
     if facts.missing_disk and facts.missing_disk.is_automount:
         return {"schema": SCHEMA, **asdict(facts)}
     probes = {}
     if target := Target.find(paths):
-        state = node_state.read(paths)
+        if "state" not in early:
+            # During a rejoin, the state depends on the data.
+            data_disk.require_answer(target.name, target.data)
+        state = early.get("state") or node_state.read(paths)
         facts, probes = _with_files(facts, paths, state), survey.aimed_at(target)
         parts.update(_parts(target, state))
     elif data:
@@ -163,6 +175,15 @@ def _parts(target: Target, state: NodeState) -> _Parts:
             "harmless_changes": tuple(adoption.harmless_changes(paths, state)),
         },
     }
+
+
+def _format_refusal(data: str) -> Refusal | None:
+    try:
+        if data:
+            formats.require_known_data(Path(data))
+    except Refusal as refusal:
+        return refusal
+    return None
 
 
 def _missing_disk(paths: Paths, data: str) -> dict[str, Any]:

@@ -5,7 +5,12 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from etcd_component.agent.runtime.options import DataOptions, Options, PreflightOptions
+from etcd_component.agent.runtime.options import (
+    DataOptions,
+    FactsOptions,
+    Options,
+    PreflightOptions,
+)
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
@@ -29,11 +34,22 @@ def require_known_on_node(options: Options) -> None:
             _require_known(directory, _recorded(directory / "claim"))
         elif not converts:
             _require_known(directory, _SHELL)
-    if isinstance(options, DataOptions) and options.data:
-        data = Path(options.data)
-        # Reading below an automount without its disk would block.
-        if not mounts.missing(data, seconds=mounts.BRIEF):
-            _require_known(data, _recorded(data / OWNER_FILE))
+    if data := data_to_check(options):
+        require_known_data(data)
+
+
+def data_to_check(options: Options) -> Path | None:
+    """The data directory in a command line. `facts` checks its own, within a time limit."""
+    if not isinstance(options, DataOptions) or isinstance(options, FactsOptions):
+        return None
+    return Path(options.data) if options.data else None
+
+
+def require_known_data(data: Path) -> None:
+    """Raises Refusal for a data directory of an unknown release."""
+    # Reading below an automount without its disk would block.
+    if not mounts.missing(data, seconds=mounts.BRIEF):
+        _require_known(data, _recorded(data / OWNER_FILE))
 
 
 def require_known_on_monitor(options: Options) -> None:

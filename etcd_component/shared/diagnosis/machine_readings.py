@@ -84,7 +84,7 @@ class Ending:
             SIGNALLED: f"was ended by the signal {self.detail}",
             OUT_OF_MEMORY: "was killed by the kernel's OOM killer",
         }
-        return f"etcd {words[self.kind]} {self.age} s ago" if self.kind in words else ""
+        return f"etcd {words[self.kind]}, {self.age} s ago" if self.kind in words else ""
 
 
 @dataclass(frozen=True)

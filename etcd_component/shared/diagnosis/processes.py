@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from etcd_component.shared.diagnosis.readings import Readings
 
 _AT_LIMIT = 0.95
+_RESERVED_FILES = 150
+"""etcd keeps these for itself, and accepts no further client (`server/embed/etcd.go`)."""
 _RECENT = 3600
 """Seconds for which a kill is worth a note after etcd has come back."""
 
@@ -37,9 +39,9 @@ def suspended(name: str, seen: Readings) -> Iterator[Cause]:
 def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
     """The process cannot open another file or connection."""
     process, words = seen.process, seen.ending.last_words
-    if process.file_limit and process.open_files >= _AT_LIMIT * process.file_limit:
+    if process.file_limit and process.open_files >= process.file_limit - _RESERVED_FILES:
         evidence = f"it has {process.open_files}, and its limit is {process.file_limit}"
-    elif "too many open files" in words:
+    elif re.search("too many open files|file descriptor limit", words):
         evidence = words
     else:
         return
@@ -48,7 +50,7 @@ def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
         f"raise {limit} on {name} and restart etcd there, or stop the client that holds too many"
         " connections (`ss -tn` lists them)"
     )
-    problem = f"etcd has too many open files: {evidence}"
+    problem = f"etcd is at its limit of open files: {evidence}"
     yield of_member("open-files", name, problem, by_hand(Action.OTHER, fix, name))
 
 

@@ -28,7 +28,6 @@ NO_MESSAGES = {
     "resources/instance/member.py:remove": "the name of a step",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",
     "shared/backups/stores/s3/errors.py:_lacks_lock": "the server's error",
-    "shared/diagnosis/processes.py:out_of_files": "etcd's error",
     "shared/members/version.py:survey_fault": "etcd's answer",
     "shared/pki/certificates.py:bodies": "PEM",
     "shared/restore/protobuf.py:decode": "bytes",

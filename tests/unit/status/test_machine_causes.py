@@ -46,11 +46,12 @@ def silent(three, **facts):
         ("disk-slow", Readings(flushes=Flushes(blocked=1))),
         ("etcd-suspended", Readings(process=Process(is_suspended=True), flushes=Flushes(0, 0, 4))),
         ("etcd-suspended", Readings(process=Process(is_frozen=True))),
-        ("open-files", Readings(process=Process(open_files=95, file_limit=100))),
+        ("open-files", Readings(process=Process(open_files=95, file_limit=245))),
         ("open-files", Readings(ending=Ending(last_words="too many open files"))),
         ("out-of-memory", Readings(process=Process(memory=95, memory_limit=100))),
         ("out-of-memory", Readings(ending=Ending(OUT_OF_MEMORY))),
         ("out-of-memory", Readings(ending=Ending(last_words="fatal error: out of memory"))),
+        ("open-files", Readings(ending=Ending(last_words="file descriptor limit of etcd"))),
         ("start-limit", Readings(ending=Ending(hit_start_limit=True))),
     ],
 )
@@ -68,7 +69,7 @@ def test_the_cause_comes_first_and_alone_has_steps(three, key, seen):
         (Readings(flushes=Flushes(1, 0.9)), []),
         (Readings(flushes=Flushes(21, 2)), []),
         (Readings(flushes=Flushes(5, 2.4)), ["disk-slow"]),
-        (Readings(process=Process(open_files=94, file_limit=100, memory=94, memory_limit=100)), []),
+        (Readings(process=Process(open_files=94, file_limit=245, memory=94, memory_limit=100)), []),
         (Readings(ending=Ending(OUT_OF_MEMORY, age=3599, is_overcome=True)), ["etcd-killed"]),
         (Readings(ending=Ending(SIGNALLED, age=3600, is_overcome=True)), []),
         (Readings((Unknown("flushes", "late"),)), ["not-probed"]),
@@ -109,7 +110,7 @@ def test_a_unit_that_is_down_says_how_it_ended_and_needs_its_journal_for_a_repai
         for each in silent(three, unit="failed", readings=seen).findings
         if each.key == "unit-down"
     )
-    assert "signal KILL 4 s ago" in down.problem
+    assert "signal KILL, 4 s ago" in down.problem
     assert not down.steps
 
 

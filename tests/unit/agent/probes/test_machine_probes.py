@@ -13,7 +13,7 @@ import pytest
 from etcd_component.agent.probes import data_disk, ending, etcd_process, flushes, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import facts
-from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime import formats, frame
 from etcd_component.agent.system import detached, host, systemd
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.diagnosis.machine_readings import DataDisk, Flushes, Process
@@ -98,6 +98,23 @@ def test_the_status_of_a_node_names_the_cause_and_what_is_unknown(joined, monkey
     with pytest.raises(SystemExit, match="1"):
         joined.run("status")
     assert "3 of 3 voters" in capsys.readouterr().out.partition("unknown: OSError: gone")[2]
+
+
+def test_the_frame_reads_no_data_on_a_disk_that_hangs(start, monkeypatch):
+    monkeypatch.setattr(data_disk, "_listing", lambda _: DataDisk("/d", silence=5))
+    monkeypatch.setattr(formats, "require_known_data", None)
+    assert start("etcd-node facts --data /d") == (0, "")
+    assert "its data disk hangs" in start("etcd-node preflight --data /d")[1]
+
+
+def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
+    monkeypatch.setattr(data_disk, "_listing", lambda _: DataDisk("/d", silence=5))
+    monkeypatch.setattr(facts.node_state, "read", Mock(side_effect=OSError))
+    with pytest.raises(Refusal, match="its data disk hangs"):
+        facts.collect(target.paths, "")
+    monkeypatch.setattr(formats, "require_known_data", lambda _: refuse("too new"))
+    with pytest.raises(Refusal, match="too new"):
+        facts.collect(target.paths, "")
 
 
 # ---- flushes
@@ -223,7 +240,7 @@ AGAIN = [
     ],
 )
 def test_the_last_ending_is_read_from_the_journal(messages, expected):
-    assert str(ending.read([(5, each) for each in messages], 8)).endswith(f"{expected} 3 s ago")
+    assert str(ending.read([(5, each) for each in messages], 8)).endswith(f"{expected}, 3 s ago")
 
 
 @pytest.mark.parametrize(
