@@ -35,10 +35,11 @@ class Newcomer:
         unset = ("PULUMI_CONFIG", "PULUMI_OPTION", "PULUMI_SKIP_CONFIRM", "XDG_", "PYTHON")
         self.environment = {name: given[name] for name in given if not name.startswith(unset)} | {
             "PATH": ":".join([f"{home}/.local/bin", *path, str(etcdctl.parent)]),
+            "PULUMI_HOME": str(home / ".pulumi"),  # Pulumi ignores HOME.
             "UV_PYTHON": os.path.realpath(sys.executable),
             "UV_SYSTEM_CERTS": "true",
         }
-        if self.environment.pop("PULUMI_HOME", "").endswith(".pulumi-home"):
+        if given.get("PULUMI_HOME", "").endswith(".pulumi-home"):
             # An engine that was built here has stand-ins, and its host ignores `virtualenv`.
             shutil.copytree(Path(given["PULUMI_HOME"], "plugins"), home / ".pulumi/plugins")
             self.environment["PULUMI_PYTHON_CMD"] = str(self.project / "venv/bin/python")

@@ -5,6 +5,7 @@ The place is recorded in Pulumi.yaml, where it overrides `pulumi login` for this
 
 import json
 import os
+import pwd
 import re
 from dataclasses import dataclass
 from pathlib import Path
@@ -107,8 +108,9 @@ def _of_shell() -> str:
 
 def _of_login() -> str:
     """The backend of `pulumi login`, if any. Without one, `pulumi whoami` would begin a login."""
-    home = Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     try:
+        # Pulumi ignores HOME.
+        home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
         return str(json.loads((home / "credentials.json").read_bytes())["current"])
     except (OSError, ValueError, KeyError, TypeError):
         return ""
