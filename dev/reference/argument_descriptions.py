@@ -3,7 +3,6 @@
 Patterns are safe here, unlike in messages: these texts are fixed, and have no names of the user.
 """
 
-import posixpath
 import re
 from typing import Final
 
@@ -13,6 +12,7 @@ from etcd_component.inventory.schema.declarations import plain_text
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.schema.value_types import PASSWORD
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.manual import topics
 
 _DEFAULTS: Final = {"ssh_host": "the machine's address", "archive_url": "etcd's releases on GitHub"}
 """Where the words of the declaration fit only an inventory."""
@@ -25,7 +25,7 @@ _PARAMETER: Final = re.compile(rf"`({'|'.join(_RENAMED)}|etcd_monitor)(?:: (\w+)
 
 def _see_page(link: re.Match[str]) -> str:
     """Links in a description start from the page of the parameters."""
-    return f" See {posixpath.normpath(f'docs/reference/{link[1]}')}."
+    return f" See `etcd-cluster help {topics.of_link(f'docs/reference/{link[1]}')}`."
 
 
 def description(argument: Argument) -> str:

@@ -1,4 +1,4 @@
-"""The tables of `docs/reference/configuration.md`, between markers; the text around them is by hand."""
+"""The tables of `docs/reference/configuration.md`, between markers in a text by hand."""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""The tables of docs/reference/half-done.md, from the rows that plan, preview, status and agent ask."""
+"""The tables of docs/reference/half-done.md, from the rows that the program and the agent ask."""
 
 from collections.abc import Iterable
 

@@ -59,6 +59,7 @@ COMMANDS: Final = {
     "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
     "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all",
         "remove the clusters and DELETE THEIR DATA, also if a machine is down; backups stay"),
+    "help": ("help.run", "topic", "list, show or search the pages of the manual"),
 }
 
 _GROUPS: Final = {
@@ -69,6 +70,7 @@ _GROUPS: Final = {
     "Back up": "backup backups backup-verify backup-key",
     "Repair the Pulumi state": "recover relogin migrate",
     "Remove": "removal destroy",
+    "Read the manual": "help",
 }
 
 # By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
@@ -78,6 +80,7 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "directory": ("DIR", "the directory to write the files into", {"type": Path}),
     "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
     "hosts": ("HOST", "the machines of all members, as `ssh` reaches them", {"nargs": "*"}),
+    "topic": ("TOPIC", "a page, PAGE/SECTION, or words to search for", {"nargs": "*"}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
@@ -149,7 +152,7 @@ Examples, for the stack prod:
 
 There is no restore command. To restore a backup, add `etcd_restore: { from: latest, number: 1 }`
 to the inventory (in a program: the argument `restore`), and run `pulumi up`.
-See docs/emergencies/restore.md, and docs/emergencies/on-call.md for other emergencies.
+See `etcd-cluster help restore`, and `etcd-cluster help on-call` for other emergencies.
 
 `etcd-cluster COMMAND --help` explains the arguments of a command."""
 

@@ -31,7 +31,7 @@ _DESTROYED = Finding(
     by_hand(
         Action.OTHER,
         f"to get the data back, restore its final snapshot in {FINAL_SNAPSHOTS}"
-        " (docs/operations/destroy.md#the-final-snapshot)",
+        " (see `etcd-cluster help destroy/the-final-snapshot`)",
     ),
 )
 

@@ -9,7 +9,7 @@ from etcd_component.shared.adoption.patroni import V2, V3, slot_name
 from etcd_component.status.contents import unread
 
 _STEPS = """\
-Take these steps in this order; docs/move-in/move-patroni.md has the commands:
+Take these steps in this order; `etcd-cluster help move-patroni` has the commands:
   1. Check that Patroni is new enough for the new cluster, as that page says.
   2. Put the inventory into a stack, and run `pulumi up`. The old etcd keeps running.
   3. Run `patronictl pause --wait` for each scope. Without the pause you get TWO PRIMARIES.

@@ -38,10 +38,13 @@ def group(cluster: Description, members: Sequence[Found]) -> str:
 
 def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
     """The YAML of a new cluster beside an old one."""
-    title = "A new, empty cluster. Move clients to it only by the steps of docs/move-in/move-patroni.md."
+    title = (
+        "A new, empty cluster. Move clients to it only by the steps of"
+        " `etcd-cluster help move-patroni`."
+    )
     logins = (
         "If a client cannot use a password, as Kubernetes cannot, add etcd_cert_logins: true before"
-        "\nthe first update: see docs/clients/certificate-logins.md."
+        "\nthe first update: see `etcd-cluster help certificate-logins`."
     )
     notes = "".join(map(_commented, (title, logins, *gaps(proposal))))
     hosts = _dump({proposal.name: {"hosts": proposal.hosts}}, flow=None)
@@ -55,7 +58,10 @@ def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
     if upgrade := running_release.note(members):
         yield upgrade
     if is_ours:
-        yield "Adopt it only if that stack's state is lost, or to move it: see docs/emergencies/lost-state.md."
+        yield (
+            "Adopt it only if that stack's state is lost, or to move it: see"
+            " `etcd-cluster help lost-state`."
+        )
         if any(found.is_full for found in members):
             yield "NOSPACE is raised. With this quota, the adoption brings writes back."
     else:

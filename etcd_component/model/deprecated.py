@@ -1,6 +1,7 @@
 """What programs and inventories of release 0.1 use, in today's terms.
 
-docs/reference/upgrading.md has the list, and tests/integration/test_deprecated.py compares it with 0.1.
+docs/reference/upgrading.md has the list, and tests/integration/test_deprecated.py
+compares it with 0.1.
 """
 
 import functools
@@ -245,7 +246,8 @@ def exports(by_cluster: Mapping[str, Mapping[str, Any]], report: _Warn) -> dict[
     """What a stack exports: plain values instead of maps, if it has one cluster."""
     report(
         "the outputs have the shape of release 0.1, which is deprecated. Once their readers expect"
-        " maps by cluster (docs/reference/upgrading.md), run `etcd-cluster migrate --new-outputs`"
+        " maps by cluster (see `etcd-cluster help upgrading`), run"
+        " `etcd-cluster migrate --new-outputs`"
     )
     if len(by_cluster["endpoints"]) > 1:
         return dict(by_cluster)

@@ -32,7 +32,7 @@ def warning(previous: ClusterRecord, cluster: Cluster) -> str:
         "cluster {name}: etcd already runs on {occupied}, with ports or data that a new cluster"
         " cannot share. Leave it running, and run `etcd-cluster inspect {hosts}`, which changes"
         " nothing. It prints the {inventory} to use: with {etcd_adopt} if that cluster can be"
-        " adopted, else of a new cluster beside it (docs/move-in/move-patroni.md)",
+        " adopted, else of a new cluster beside it (see `etcd-cluster help move-patroni`)",
         name=cluster.name,
         occupied=", ".join(occupied),
         hosts=hosts,

@@ -18,7 +18,7 @@ from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
 
-_PAGE: Final = "docs/clients/certificate-logins.md"
+_PAGE: Final = "`etcd-cluster help certificate-logins`"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 
@@ -70,7 +70,7 @@ def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     if cluster.settings.cert_logins == PREPARE:
         yield Text(
             "cluster {name}: no client can log in by certificate yet. After this update, {step}"
-            " ({page})",
+            " (see {page})",
             name=cluster.name,
             step=_next_step(previous, cluster),
             page=_PAGE,
@@ -140,7 +140,7 @@ def _unfit(cluster: Cluster, authority: Authority) -> Finding:
                 Action.OTHER,
                 Text(
                     "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
-                    ' "OU={unit}" in its subject ({page})',
+                    ' "OU={unit}" in its subject (see {page})',
                     unit=LOGIN_UNIT,
                     page=_PAGE,
                 ),

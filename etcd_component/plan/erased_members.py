@@ -18,7 +18,7 @@ from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
-_PAGE: Final = "docs/operations/destroy.md#members-are-erased"
+_PAGE: Final = "`etcd-cluster help destroy/members-are-erased`"
 _FILE: Final = "./final.db"
 
 
@@ -97,7 +97,7 @@ def way_back(found: Remains, *, shares_stack: bool = False) -> Remedy:
     declare = Remedy("{step}, ", step=_by_hand("declare the cluster again"))
     return Remedy(
         "to get the data back, {save}; {declare}set {restore} and run {up}; then {clients}"
-        " ({page})",
+        " (see {page})",
         save=_save(found, removal(shares_stack=shares_stack)),
         declare=declare if shares_stack else "",
         restore=Edit("etcd_restore", {"from": _FILE, "number": 1}),

@@ -105,7 +105,7 @@ def _objection(resource: ResourceRecord) -> tuple[str, str] | None:
         problem = (
             "with a new CA at once, members and clients would reject each other's certificates"
         )
-        fix = "rotate the CA in steps: docs/operations/certificates.md"
+        fix = "rotate the CA in steps: `etcd-cluster help certificates`"
         return problem, f"{_omit(resource)}; {fix}"
     return None
 

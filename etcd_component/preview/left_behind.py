@@ -22,7 +22,7 @@ def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
         yield (
             f"cluster {cluster.name} is restored without {_named(machines)}, and lost machines that"
             f" return can form A SECOND CLUSTER with the former data. {' '.join(effects)}"
-            f" {_ADVICE}. To forget a machine that is wiped, see docs/emergencies/fencing.md"
+            f" {_ADVICE}. To forget a machine that is wiped, see `etcd-cluster help fencing`"
         )
 
 

@@ -66,7 +66,7 @@ class NodeArgs:
     False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. Previews, the status and alerts then say
-    whether the quorum survives the loss of a zone. See docs/plan/zones.md."""
+    whether the quorum survives the loss of a zone. See etcd-cluster help zones."""
     rejoin: int | None = None
     """Raise it to rejoin a member that lost its data. The member is removed, joins again and gets
     the data of the others; a copy of its old data is kept. A member that runs is left unchanged.
@@ -171,7 +171,7 @@ class ClientArgs:
     """Raise it to replace the client's key and certificate. The previous certificate stays valid
     until it expires or is revoked. Default: 1."""
     revoked: Sequence[int] | None = None
-    """Revoke all certificates of these generations. See docs/clients/revoke-access.md."""
+    """Revoke all certificates of these generations. See etcd-cluster help revoke-access."""
     password: Input[str] | None = field(default=None, repr=False)
     """Password of printable characters. bcrypt, which etcd uses, accepts no more bytes. Values:
     text, at most 72 bytes. Default: generated, 32 characters."""
@@ -325,10 +325,10 @@ class EtcdClusterArgs:
     False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. Previews, the status and alerts then say
-    whether the quorum survives the loss of a zone. See docs/plan/zones.md."""
+    whether the quorum survives the loss of a zone. See etcd-cluster help zones."""
     leader_zone: Input[str] | None = None
     """Zone in which the leader should be. A healthy voter there gets the leadership in every
-    handover, and at the end of an update. See docs/plan/zones.md#the-leaders-zone."""
+    handover, and at the end of an update. See etcd-cluster help zones/the-leaders-zone."""
     repair: int | None = None
     """Raise it to undo drift on the node. Drift is a manual change to a program, a certificate, the
     configuration or a unit; etcd-cluster status reports it. A member restarts only if the running
@@ -336,7 +336,7 @@ class EtcdClusterArgs:
     adopt: str | None = None
     """ID of a running cluster to take over in place, which restarts its members one after another.
     etcd-cluster inspect prints it. While it is set, no update creates a cluster. Delete it once the
-    adoption has finished. See docs/move-in/adoption.md."""
+    adoption has finished. See etcd-cluster help adoption."""
     data: str | None = None
     """Data directory, used by this instance alone. System directories are refused, because the
     directory is deleted with the instance. It cannot be changed later. Default: /data/etcd."""
@@ -363,7 +363,7 @@ class EtcdClusterArgs:
     """Release of etcd. The default is for new clusters: without this parameter, a cluster keeps the
     release that it runs. Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26
     removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained. Releases
-    with a known vulnerability in access control cause a warning. See docs/operations/versions.md.
+    with a known vulnerability in access control cause a warning. See etcd-cluster help versions.
     Default: 3.6.16."""
     install: Literal["archive", "upload", "package", "preinstalled"] | None = None
     """Source of etcd's programs. archive: each node downloads it; upload: copied from this machine
@@ -402,7 +402,7 @@ class EtcdClusterArgs:
     long. etcd's own default is all, until the quota is reached. Default: 24h."""
     defrag: DefragArgs | bool | Mapping[str, Any] | None = field(default=None, repr=False)
     """Let a timer on the nodes defragment members and disarm NOSPACE. true does so when half of a
-    file, and 100 MiB, are free. See docs/operations/defrag.md. Default: false."""
+    file, and 100 MiB, are free. See etcd-cluster help defrag. Default: false."""
     snapshot_count: int | None = None
     """Number of Raft entries in memory before the log is truncated. The default is that of etcd
     3.6; it saves memory with 3.5 too. Default: 10000."""
@@ -440,17 +440,17 @@ class EtcdClusterArgs:
     cert_logins: bool | Literal["prepare"] | None = None
     """Allow clients that log in by their certificate alone. All others still need a password. Set
     it when you create the cluster: an existing one first needs prepare and a new CA. See
-    docs/clients/certificate-logins.md. Default: False."""
+    etcd-cluster help certificate-logins. Default: False."""
     auth_token: Literal["simple", "jwt"] | None = None
     """Type of the token that a login returns. simple tokens are stored by the members, jwt tokens
-    are signed. See docs/clients/access.md#tokens. Default: simple."""
+    are signed. See etcd-cluster help access/tokens. Default: simple."""
     auth_token_generation: int | None = None
     """Raise it to replace the keys that sign tokens. Used only with auth_token="jwt". Default:
     1."""
     revoked: Sequence[str] | None = None
     """Serial numbers of further revoked certificates, besides the revoked ones of clients. Both
-    ports refuse them. Write them in quotes, as openssl prints them. See
-    docs/clients/revoke-access.md."""
+    ports refuse them. Write them in quotes, as openssl prints them. See etcd-cluster help
+    revoke-access."""
     ca_cert: Input[str] | None = None
     """Certificate of your own CA. For an intermediate CA add those above it, in any order. A
     preview refuses a CA that cannot sign for the cluster: not a CA, no keyCertSign, not valid now,
@@ -462,7 +462,7 @@ class EtcdClusterArgs:
     a generated CA."""
     ca_trusted: Sequence[int | Literal["external"]] | None = None
     """CAs that members and clients trust. A number is a generated CA, external the one of ca_cert.
-    See docs/operations/certificates.md#rotate-the-ca. Default: [1], or [external] with ca_cert."""
+    See etcd-cluster help certificates/rotate-the-ca. Default: [1], or [external] with ca_cert."""
     ca_signing: int | Literal["external"] | None = None
     """CA that signs all certificates. Required if several are trusted. Default: the trusted one."""
     cert_names: Input[Sequence[Input[str]]] | None = None
@@ -480,10 +480,10 @@ class EtcdClusterArgs:
     """Validity of a generated CA. An existing CA is kept as it is. In days. Default: 7300."""
     backup: BackupArgs | bool | str | Mapping[str, Any] | None = field(default=None, repr=False)
     """Back up the cluster. true takes a snapshot every hour, into a directory of the nodes. See
-    docs/operations/backup.md. Default: false, with a warning."""
+    etcd-cluster help backup. Default: false, with a warning."""
     restore: RestoreArgs | Mapping[str, Any] | None = field(default=None, repr=False)
     """Restore the whole cluster from a backup. What was written since the backup is lost; every
-    member keeps a copy of its former data. See docs/emergencies/restore.md."""
+    member keeps a copy of its former data. See etcd-cluster help restore."""
     safeguard: bool | None = None
     """Refuse to remove an instance or to destroy the cluster. To remove something, first set it to
     false and run pulumi up. A preview says that it is on. Default: False."""

@@ -65,5 +65,5 @@ def explanation(step: str, address: str, error: str) -> str:
     machine = f"the machine {address}" if address else "its machine"
     return (
         f"{step}: {machine} {event}. Fix: bring it back and run `pulumi up` again, which repeats"
-        " the step safely. If it is gone for good, see docs/emergencies/dead-machine.md"
+        " the step safely. If it is gone for good, see `etcd-cluster help dead-machine`"
     )

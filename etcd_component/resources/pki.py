@@ -293,7 +293,7 @@ _MONITOR_DAYS = 800
 _MONITOR_RENEW_DAYS = 400
 
 _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
-_ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
+_ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
 
 
 def _hours(before: CertificateRecord, kind: str, name: str, days: int) -> int:

@@ -27,10 +27,13 @@ def require_known(deployment: Mapping[str, Any]) -> None:
     if not unknown:
         return
     problem = f"it has format {unknown[0]}, and this release reads only {join_words(_KNOWN)}"
-    fix = "run this stack with the release that wrote it: see docs/reference/upgrading.md"
+    fix = "run this stack with the release that wrote it: see `etcd-cluster help upgrading`"
     if unknown == [_FIRST]:
         problem = f"it has format {_FIRST}"
-        fix = "convert it with `etcd-cluster migrate`, then run `pulumi up`: see docs/reference/upgrading.md"
+        fix = (
+            "convert it with `etcd-cluster migrate`, then run `pulumi up`: see"
+            " `etcd-cluster help upgrading`"
+        )
     raise UnknownFormat([ConfigurationError("the stack's state", problem, fix)])
 
 

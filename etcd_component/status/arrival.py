@@ -7,8 +7,8 @@ from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_ha
 from etcd_component.shared.adoption.patroni import Scope, slot_name
 from etcd_component.shared.machine.finding import Finding
 
-_SWITCH = "docs/move-in/move-patroni.md#switch-patroni"
-_BY_HAND = "docs/move-in/move-patroni.md#if-the-old-etcd-cannot-be-read"
+_SWITCH = "`etcd-cluster help move-patroni/switch-patroni`"
+_BY_HAND = "`etcd-cluster help move-patroni/if-the-old-etcd-cannot-be-read`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,7 +200,9 @@ def _new_scope(move: Move) -> Iterator[Finding]:
         if new.is_paused is None:
             yield Finding(
                 "it is a standby cluster, which does not write its configuration while paused",
-                by_hand(Action.OTHER, "copy that as in docs/move-in/move-patroni.md#special-cases"),
+                by_hand(
+                    Action.OTHER, "copy that as in `etcd-cluster help move-patroni/special-cases`"
+                ),
             )
     elif leader is None or not (leader.is_running and leader.is_primary):
         yield Finding(

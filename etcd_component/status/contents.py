@@ -62,7 +62,7 @@ def unread(stores: Sequence[Store]) -> list[Finding]:
                 "give it with --root-password-file or --ask-root-password"
                 if store.needs_login
                 else "start its members until it has a quorum, or see"
-                " docs/move-in/move-patroni.md#if-the-old-etcd-cannot-be-read",
+                " `etcd-cluster help move-patroni/if-the-old-etcd-cannot-be-read`",
             ),
         )
         for store in stores

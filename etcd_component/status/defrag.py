@@ -32,7 +32,7 @@ def defrag_findings(rows: Iterable[Row]) -> Iterator[Finding]:
             yield row.repairable("defrag-timer", Text("the timer of {etcd_defrag} does not run"))
         elif timer.failures:
             is_new = timer.failures < _PATIENCE
-            words = "find out what stops the defragmentation (docs/operations/defrag.md): "
+            words = "find out what stops the defragmentation (see `etcd-cluster help defrag`): "
             look = Manual(Action.LOOK, words + timer.error.removesuffix("."), row.name)
             yield Finding(
                 "defrag-failed", timer.error, Remedy("", look=look), row.name, note=is_new

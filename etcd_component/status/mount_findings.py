@@ -58,6 +58,6 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
         "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then {keep}",
         move=Command(f"unshare --mount sh -c {shlex.quote(script)}", row.name),
         copy=copy,
-        keep=Manual(Action.DECIDE, "decide which data to keep (docs/plan/disks.md)"),
+        keep=Manual(Action.DECIDE, "decide which data to keep (see `etcd-cluster help disks`)"),
     )
     return Finding("hidden-data", problem, remedy, row.name, note=data.is_same_member)

@@ -13,7 +13,7 @@ _RESTORE = Remedy(
     choose=Manual(
         Action.DECIDE,
         "choose what to restore: a member that has its data, or a backup"
-        " (docs/emergencies/restore.md)",
+        " (see `etcd-cluster help restore`)",
     ),
     restore=Edit("etcd_restore", Change.SET),
     up=UP,

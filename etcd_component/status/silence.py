@@ -22,7 +22,7 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
         words = f"start the machine of {row.name}; if it runs, check its etcd and its network"
         remedy = Remedy(
             "it is unknown whether its machine is off, cut off or elsewhere"
-            " (docs/emergencies/dead-machine.md)",
+            " (see `etcd-cluster help dead-machine`)",
             start=Manual(Action.START_MACHINE, words, row.name),
         )
     return Finding("no-answer", f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
@@ -32,7 +32,10 @@ def not_inspected(row: Row, ssh_error: str) -> Finding:
     """The finding about a node whose facts are missing."""
     remedy = NO_REMEDY  # The finding that its member does not answer says what to do.
     if _shows_life(row, ssh_error):
-        words = f"check the SSH login to {row.name} (docs/plan/state.md#ssh-logins): " + ssh_error
+        words = (
+            f"check the SSH login to {row.name} (see `etcd-cluster help state/ssh-logins`): "
+            + ssh_error
+        )
         remedy = Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)

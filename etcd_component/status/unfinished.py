@@ -43,7 +43,7 @@ _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Chan
 _ADOPT = Remedy(
     "to keep the cluster, {adopt}",
     adopt=Manual(
-        Action.OTHER, "adopt the cluster with a new stack (docs/emergencies/lost-state.md)"
+        Action.OTHER, "adopt the cluster with a new stack (see `etcd-cluster help lost-state`)"
     ),
 )
 _WAYS_BACK = {

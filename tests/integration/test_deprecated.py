@@ -188,6 +188,6 @@ def test_status_has_every_documented_key_of_the_release():
     member = {"instance": "", "health": "healthy", "findings": ["unmanaged"]}
     document = deprecated.status(today | {"members": [member], "findings": [finding]})
     (member,), (finding,) = document["members"], document["findings"]
-    assert {"serving"} <= keys(shown("docs/reference/status.md")) <= {*document, *member, *finding}
+    assert {"serving"} <= keys(shown("docs/status.md")) <= {*document, *member, *finding}
     assert (member["health"], member["differs"]) == ("well", ["undeclared"])
     assert (finding["key"], finding["remedy"]) == ("detour", "reseat")

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from etcd_component.manual import pages
 from etcd_component.remote_agent import agent_file
 
 ROOT = Path(__file__).parents[2]
@@ -135,3 +136,17 @@ def test_the_package_has_its_data_types_and_command(environment: Path) -> None:
     command = environment / "bin" / "etcd-cluster"
     help_text = subprocess.check_output([command, "--help"], text=True)
     assert help_text.startswith("usage: etcd-cluster ")
+
+
+def test_the_package_has_the_manual_and_the_schemas(environment: Path, tmp_path: Path) -> None:
+    (files,) = environment.glob("lib/python*/site-packages/etcd_component/manual/files")
+    for file in (*ROOT.glob("docs/**/*.*"), *(ROOT / path for path in pages.GENERAL)):
+        assert (files / file.relative_to(ROOT)).read_bytes() == file.read_bytes()
+
+    def shown(*words: str) -> str:
+        command = [environment / "bin/etcd-cluster", "help", *words]
+        return subprocess.check_output(command, cwd=tmp_path, env={}, text=True)
+
+    assert str(files) in shown()
+    assert "etcd_restore" in shown("docs/operations/restore.md")
+    assert shown("stack.json") == (ROOT / "docs/schema/stack.json").read_text()

@@ -15,7 +15,7 @@ ROOT = Path(__file__).parents[2]
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 
 GONE = {"etcd_component.inventory:read"}
-"""Of 0.1, which docs/reference/upgrading.md names. It took an argument whose class was not public."""
+"""Of 0.1, which docs/reference/upgrading.md names. Its argument's class was not public."""
 TRANSLATED = {"etcd_component:EtcdCluster", "etcd_component:Monitor"}
 """Their calls of 0.1 have another signature, and test_deprecated.py makes them."""
 REORDERED = {"0.1": {"Settings", "Monitor"}, "0.3": {"Settings"}}

@@ -1,4 +1,4 @@
-"""docs/move-in/from-pigsty.md works as documented, under Patroni and vip-manager that know only Pigsty."""
+"""docs/move-in/from-pigsty.md works, under Patroni and vip-manager that know only Pigsty."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
+"""move-patroni.md works, from Debian's etcd with real Patroni and PostgreSQL."""
 
 from __future__ import annotations
 

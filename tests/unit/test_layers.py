@@ -11,7 +11,7 @@ import pytest
 PACKAGE = Path(__file__).parents[2] / "etcd_component"
 
 LAYERS = (
-    ("advice", "model", "etcd_api"),
+    ("advice", "model", "etcd_api", "manual"),
     ("shared",),
     ("agent", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),

@@ -15,8 +15,8 @@ _REFUSAL = Text(
     "this member would have {etcd_cert_logins} and trust a CA that was made without it, so every"
     " certificate with a name would log in without a password. No changes were made. If the state"
     " is older than the cluster, import the newest one, or adopt the cluster with a new stack"
-    " (docs/emergencies/lost-state.md). If the node's files were changed by hand, undo this edit and raise"
-    " {etcd_repair} first"
+    " (see `etcd-cluster help lost-state`). If the node's files were changed by hand, undo this"
+    " edit and raise {etcd_repair} first"
 )
 
 

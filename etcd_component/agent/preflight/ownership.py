@@ -185,8 +185,8 @@ def running_etcd(subject: Subject) -> list[Finding]:
             Remedy(
                 "leave it running, and run {inspect} with all its machines. That prints the"
                 " {inventory} to use: with {etcd_adopt} if its cluster can be adopted, else of a"
-                " new cluster beside it (docs/move-in/move-patroni.md). The fixes below are only for an"
-                " etcd that no program uses",
+                " new cluster beside it (see `etcd-cluster help move-patroni`). The fixes below"
+                " are only for an etcd that no program uses",
                 inspect=Manual(Action.LOOK, "`etcd-cluster inspect HOST...`"),
             ),
         )

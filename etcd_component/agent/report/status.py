@@ -145,7 +145,10 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
     if missing and unit().is_active:
         put("disk        " + str(missing))
     for hidden in hidden_data.look(instance.data):
-        put(f"disk        {hidden.mount} hides another {hidden.directory}; see docs/plan/disks.md")
+        put(
+            f"disk        {hidden.mount} hides another {hidden.directory}; see"
+            " `etcd-cluster help disks`"
+        )
     return not missing
 
 

@@ -56,7 +56,7 @@ def _has_own_stack(url: str, stack: str, *, was_created: bool) -> bool:
         if was_created:
             raise ReportedError(
                 f"the stack {stack} was created before, but its state is not in this place. Name"
-                " the place that has it, or see docs/emergencies/lost-state.md. If the stack has"
+                " the place that has it, or see `etcd-cluster help lost-state`. If the stack has"
                 " no cluster, delete the lines that begin with `encrypt` in its stack file"
             )
         return False

@@ -129,7 +129,8 @@ class TreeReader:
             self.diagnostics.error(
                 place,
                 "it is an output that is not known yet, but it decides what the update does",
-                f"pass {expected}; docs/reference/configuration.md#arguments lists what may be unknown",
+                f"pass {expected}; `etcd-cluster help configuration/arguments` lists what may be"
+                " unknown",
             )
         else:
             self.diagnostics.error(place, f"it is {kind(value)}", f"pass {expected}")
@@ -149,4 +150,4 @@ def _hint(key: str, shape: Shape) -> str:
             return f"it is an argument of {other.name}"
     if suggestion := closest(name, shape.arguments):
         return f"did you mean {suggestion}?"
-    return f"delete it; docs/reference/configuration.md lists the arguments of {shape.name}"
+    return f"delete it; `etcd-cluster help configuration` lists the arguments of {shape.name}"

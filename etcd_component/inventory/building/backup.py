@@ -86,10 +86,11 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
     if foreign := sorted(present - required - optional):
         raise InvalidValue(f"a target of kind {kind} has no {join_words(foreign)}", "delete it")
     if missing := sorted(required - present):
-        fix = "add it; docs/reference/configuration.md has the fields of each kind"
+        fix = "add it; `etcd-cluster help configuration` has the fields of each kind"
         if _SECRETS.intersection(missing):
             fix += either(
-                ". Secrets of an inventory file go into etcd:secrets (docs/reference/inventory.md)",
+                ". Secrets of an inventory file go into etcd:secrets"
+                " (see `etcd-cluster help inventory`)",
                 "",
             )
         if {"access_key", "secret_key"} <= {*missing}:

@@ -124,8 +124,8 @@ def require_cert_logins(client: Client, *, setting: bool | str | None) -> None:
     if client.login != "certificate" or setting is True:
         return
     later = Text(
-        "leave this client out until the CA rotation of docs/clients/certificate-logins.md has finished,"
-        " and then set {etcd_cert_logins:true}"
+        "leave this client out until the CA rotation of `etcd-cluster help certificate-logins`"
+        " has finished, and then set {etcd_cert_logins:true}"
     )
     now = Text(
         "set {etcd_cert_logins:true}. If the cluster was created without that, {later}", later=later

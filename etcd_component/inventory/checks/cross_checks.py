@@ -120,7 +120,7 @@ def _without_voter(cluster: Cluster) -> tuple[str, str]:
         return problem, Text("remove {etcd_learner} from at least one")
     restore = Text(
         "add a new {host} with a new {etcd_seq}, and set {etcd_restore} to a backup"
-        " (docs/emergencies/restore.md)"
+        " (see `etcd-cluster help restore`)"
     )
     if cluster.present:
         restore = Text(

@@ -1,6 +1,7 @@
 """How large an inventory may be. Below these limits the cost of a load is linear.
 
-Each is checked by counting, before the work that it bounds. `docs/reference/inventory.md` states them.
+Each is checked by counting, before the work that it bounds.
+`docs/reference/inventory.md` states them.
 """
 
 from collections.abc import Mapping

@@ -54,8 +54,8 @@ CLIENT_FIELDS: Final = with_defaults(
         "kind",
         choice(*get_args(Kind)),
         "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key,"
-        " `generic` has `permission` for its prefix, [`kubernetes`](../clients/kubernetes.md) has the role"
-        " `root`.",
+        " `generic` has `permission` for its prefix, [`kubernetes`](../clients/kubernetes.md)"
+        " has the role `root`.",
         example="patroni",
     ),
     Declaration(

@@ -1,7 +1,7 @@
 """How a parameter or setting is declared.
 
-Readers, the reference (`docs/reference/configuration.md`), the example stack, `Pulumi.yaml` and the JSON
-Schemas are derived from the declarations; `make docs` writes those files.
+Readers, the reference (`docs/reference/configuration.md`), the example stack, `Pulumi.yaml` and
+the JSON Schemas are derived from the declarations; `make docs` writes those files.
 """
 
 import dataclasses

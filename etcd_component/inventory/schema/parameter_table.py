@@ -238,8 +238,8 @@ _PROXY: Final = (
     Parameter(
         "etcd_proxy",
         types.PROXY,
-        "HTTP [proxy](../plan/closed-networks.md#a-proxy) through which nodes download the archive and"
-        " reach S3.",
+        "HTTP [proxy](../plan/closed-networks.md#a-proxy) through which nodes download the"
+        " archive and reach S3.",
         unset="direct connections",
         example="http://proxy.example.com:3128",
     ),

@@ -22,7 +22,7 @@ FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0"})
 _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
 _IN_STACK: Final = either(
     "write the value itself, or set it with `pulumi config set --secret`; a secret of an"
-    " inventoryFile goes into etcd:secrets (docs/reference/inventory.md)",
+    " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory`)",
     "pass the value itself, such as from `pulumi.Config().require_secret`",
 )
 _SYNONYMS: Final = {"warning": "warn", "x86_64": "amd64", "aarch64": "arm64"}

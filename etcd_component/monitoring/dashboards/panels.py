@@ -91,7 +91,7 @@ _FIRING = 'ALERTS{alertstate="firing",severity=~"CRIT|WARN",$selector}'
 
 ALERTS_OF_CLUSTERS = _panel(
     "Firing alerts",
-    "Alerts of severity CRIT and WARN. Each has a runbook section in docs/alerts.md.",
+    "Alerts of severity CRIT and WARN. Each has a runbook section in `etcd-cluster help alerts`.",
     Query(
         f"count by (cls) ({_FIRING}) or sum by (cls) (etcd_up{{$selector}}) * 0",
         "{{cls}}",
@@ -101,7 +101,7 @@ ALERTS_OF_CLUSTERS = _panel(
 
 ALERTS = _panel(
     "Firing alerts",
-    "Alerts of severity CRIT and WARN. Each has a runbook section in docs/alerts.md.",
+    "Alerts of severity CRIT and WARN. Each has a runbook section in `etcd-cluster help alerts`.",
     Query(
         f"count by (cls, alertname, ins) ({_FIRING})"
         " or on (cls)"
@@ -224,7 +224,7 @@ QUOTA_DAYS = _panel(
 CERTIFICATES = _panel(
     "Days until certificates expire",
     "`pulumi up` renews a member's certificate in its last year. To replace the CA, see"
-    " docs/operations/certificates.md.",
+    " `etcd-cluster help certificates`.",
     "etcd:ins:certificate_days_left{$selector}",
     Query("etcd:ins:ca_days_left{$selector}", "{{ins}} CA"),
     unit=Unit.DAYS,

@@ -85,5 +85,6 @@ def fence_warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
             " clients, because one that returns serves the former data with the same credentials"
-            " unless it reaches a former peer in the restored cluster (docs/emergencies/fencing.md)"
+            " unless it reaches a former peer in the restored cluster"
+            " (see `etcd-cluster help fencing`)"
         )

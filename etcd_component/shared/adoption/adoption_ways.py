@@ -11,8 +11,8 @@ from etcd_component.advice.text import aside
 
 MOVE = by_hand(
     Action.NEW_CLUSTER,
-    "move to a new cluster by all steps of docs/move-in/move-patroni.md, in their order (a Patroni that is"
-    " not paused first can get two primaries)",
+    "move to a new cluster by all steps of `etcd-cluster help move-patroni`, in their order"
+    " (a Patroni that is not paused first can get two primaries)",
 )
 
 
@@ -51,7 +51,7 @@ def start_others(unit: str) -> Remedy:
     """For a cluster that is not healthy."""
     return Remedy(
         "repair it first: {start} (`journalctl -u {unit}` shows what fails). If the quorum is lost"
-        " for good, see docs/move-in/adoption.md#a-cluster-without-a-quorum",
+        " for good, see `etcd-cluster help adoption/a-cluster-without-a-quorum`",
         start=Manual(Action.START_MACHINE, "start the members that are down"),
         unit=unit,
     )

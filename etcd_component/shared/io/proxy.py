@@ -28,7 +28,7 @@ class ProxyError(Exception):
 
     def __init__(self, text: str, *, may_pass: bool = False) -> None:
         """`may_pass`: whether another attempt may succeed."""
-        super().__init__(f"{text} (docs/plan/closed-networks.md#a-proxy)")
+        super().__init__(f"{text} (see `etcd-cluster help closed-networks/a-proxy`)")
         self.may_pass = may_pass
 
 

@@ -1,7 +1,7 @@
 """The rows of the table: which operations wait for which, and for which cure. `table` reads them.
 
-The first row that applies decides, and what no row names goes on. docs/reference/half-done.md is generated
-from these rows, and tests/unit/table requires that each cell has an effect.
+The first row that applies decides, and what no row names goes on. docs/reference/half-done.md
+is generated from these rows, and tests/unit/table requires that each cell has an effect.
 """
 
 from __future__ import annotations

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.manual import topics
 from etcd_component.shared.adoption import (
     adoption,
     adoption_access,
@@ -68,5 +69,5 @@ def test_other_advice_is_found():
 
 
 def test_the_move_names_a_page_that_has_the_pause():
-    (page,) = re.findall(r"docs/\S+\.md", MOVE)
-    assert re.search("patronictl.* pause", (Path(__file__).parents[4] / page).read_text())
+    (topic,) = re.findall(r"`etcd-cluster help (\S+)`", MOVE)
+    assert re.search("patronictl.* pause", topics.find(topic).page.text)

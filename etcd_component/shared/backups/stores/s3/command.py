@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 _SANDBOX = (
     ". In the backup service it sees no home directories, and should write only to $HOME"
-    " (docs/operations/backup-targets.md#a-command)"
+    " (see `etcd-cluster help backup-targets/a-command`)"
 )
 
 

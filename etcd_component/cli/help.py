@@ -1,0 +1,105 @@
+"""`etcd-cluster help`: list, show and search the pages of the manual."""
+
+import contextlib
+import difflib
+import os
+import pydoc
+import shutil
+import sys
+import textwrap
+from typing import Final
+
+from etcd_component.cli import arguments
+from etcd_component.cli.terminal import say, verbatim
+from etcd_component.manual import pages, topics
+from etcd_component.manual.plain_text import fill, render
+from etcd_component.manual.search import search
+from etcd_component.model.errors import ReportedError
+
+_NARROWEST, _WIDEST = 40, 100
+_HITS: Final = 7
+_USAGE: Final = """\
+etcd-cluster help TOPIC           shows a page
+etcd-cluster help TOPIC/SECTION   shows one of its sections
+etcd-cluster help WORD...         searches the manual
+etcd-cluster --help               lists the commands"""
+
+
+def run(topic: list[str]) -> None:
+    """Show what the words name, or search for them; without any, list the topics."""
+    typed = " ".join(topic).strip()
+    width = max(_NARROWEST, min(shutil.get_terminal_size().columns, _WIDEST))
+    if not typed:
+        _display(_contents(width))
+    elif typed in arguments.COMMANDS and typed not in topics.names():
+        with contextlib.suppress(SystemExit):
+            arguments.parse([typed, "--help"])
+        _display("\n" + _results(f"etcd-cluster {typed}", width, limit=3))
+    elif path := topics.attachment(typed):
+        _display((pages.ROOT / path).read_text("utf-8").removesuffix("\n"))
+    elif place := topics.find(typed):
+        _display(_page(place, width))
+    else:
+        _display(_results(typed, width))
+
+
+def _contents(width: int) -> str:
+    column = max(map(len, topics.names())) + 4
+    blocks = [_USAGE]
+    for part in (*pages.parts(), pages.general()):
+        lines = []
+        for page in part:
+            name = page.topic if page is part[0] else f"  {page.topic}"
+            lines.append(fill(page.title, width, name.ljust(column), " " * column))
+        blocks.append("\n".join(lines))
+    files = "The pages, their pictures, the JSON Schemas (docs/schema) and the examples are in"
+    return "\n\n".join([*blocks, fill(f"{files} {pages.ROOT}", width)])
+
+
+def _page(place: topics.Place, width: int) -> str:
+    page = place.page
+    if not place.text:
+        say(fill(f"{page.topic} has no section {place.anchor}; this is the whole page.", width))
+        place = topics.Place(page)
+    text, notes = render(place.text, page, width), []
+    if "[help" in text:
+        notes.append("To follow a link [help TOPIC], run `etcd-cluster help TOPIC`.")
+    if place.text != page.text:
+        notes.append(f"The whole page: `etcd-cluster help {page.topic}`")
+    elif page.topic in arguments.COMMANDS:
+        notes.append(f"The arguments of the command: `etcd-cluster {page.topic} --help`")
+    if "![" in place.text:
+        notes.append(f"Pictures are below {pages.ROOT}")
+    return "\n".join([text, "", *(fill(note, width) for note in notes)]).rstrip()
+
+
+def _results(typed: str, width: int, limit: int = _HITS) -> str:
+    if not (hits := search(typed, limit)):
+        similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
+        advice = (
+            f"Did you mean `etcd-cluster help {similar[0]}`?" if similar else "Try other words."
+        )
+        raise ReportedError(
+            f"the manual has nothing about {typed!r}.\n{advice}\n"
+            "`etcd-cluster help` lists the topics."
+        )
+    return "\n\n".join(
+        f"{fill(hit.title, width)}\n"
+        f"{fill(textwrap.shorten(hit.passage, 2 * width - 30), width, '  ', '  ')}\n"
+        f"  etcd-cluster help {hit.place.topic}"
+        for hit in hits
+    )
+
+
+def _display(text: str) -> None:
+    """Print, or use the reader's pager if the text is longer than the terminal."""
+    encoding = sys.stdout.encoding
+    text = text.encode(encoding, "replace").decode(encoding)
+    if sys.stdout.isatty() and text.count("\n") + 1 >= shutil.get_terminal_size().lines:
+        pydoc.pager(text + "\n")
+        return
+    try:
+        verbatim(text)
+    except BrokenPipeError:
+        # The reader has enough, as with `| head`. Python would fail again when it flushes at exit.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -1,0 +1,1 @@
+"""The manual as `etcd-cluster help` and the site read it."""

@@ -1,0 +1,156 @@
+"""The pages of the manual, their sections and their order."""
+
+import functools
+import posixpath
+import re
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from etcd_component.manual import former_pages
+
+_INSTALLED: Final = Path(__file__).resolve().with_name("files")
+ROOT: Final = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2]
+"""The folder that contains `docs`: in a wheel the one that pyproject.toml fills, or a checkout."""
+
+INDEX: Final = "docs/README.md"
+GENERAL: Final = {
+    "README.md": "readme",
+    INDEX: "index",
+    "CHANGELOG.md": "changelog",
+    "SECURITY.md": "security",
+    "CONTRIBUTING.md": "contribute",
+}
+"""The topics of the pages that belong to no part."""
+
+_OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "emergencies"}
+"""The alert rules of users link to this path."""
+
+_ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "stacks/*.txt")
+# A block of code is matched too, so that its comments are not taken for headings.
+_HEADING: Final = re.compile(r"^ *```(?s:.*?)^ *```$|^(#+) (.*)$", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Section:
+    """A heading, and the Markdown from there to the next heading."""
+
+    level: int
+    title: str
+    anchor: str
+    text: str
+
+
+@dataclass(frozen=True)
+class Page:
+    """A file of Markdown, by its path in the repository."""
+
+    path: str
+
+    @property
+    def is_index(self) -> bool:
+        """Whether it introduces its folder."""
+        return PurePosixPath(self.path).name == "README.md"
+
+    @property
+    def part(self) -> str:
+        """The name of the folder whose index lists it."""
+        return _OUTSIDE_ITS_FOLDER.get(self.path, PurePosixPath(self.path).parent.name)
+
+    @property
+    def topic(self) -> str:
+        """Its name for `etcd-cluster help`."""
+        return GENERAL.get(self.path, self.part if self.is_index else PurePosixPath(self.path).stem)
+
+    @property
+    def title(self) -> str:
+        """Its first heading."""
+        return self.sections[0].title
+
+    @functools.cached_property
+    def text(self) -> str:
+        """All of its Markdown."""
+        return (ROOT / self.path).read_text("utf-8")
+
+    @functools.cached_property
+    def sections(self) -> list[Section]:
+        """Its sections, with the anchors that GitHub gives them."""
+        headings = [found for found in _HEADING.finditer(self.text) if found[1]]
+        ends = [*(found.start() for found in headings[1:]), None]
+        sections, seen = [], Counter[str]()
+        for found, end in zip(headings, ends, strict=False):
+            title = without_links(found[2])
+            name = anchor_of(title)
+            anchor = f"{name}-{seen[name]}" if seen[name] else name
+            seen[name] += 1
+            sections.append(Section(len(found[1]), title, anchor, self.text[found.start() : end]))
+        return sections
+
+    def excerpt(self, anchor: str) -> str:
+        """The Markdown of a section and its subsections; empty if there is no such section."""
+        taken: list[Section] = []
+        for section in self.sections:
+            if taken and section.level <= taken[0].level:
+                break
+            if taken or section.anchor == anchor:
+                taken.append(section)
+        return "".join(section.text for section in taken)
+
+    def resolve(self, link: str) -> str:
+        """A relative link of this page as a path in the repository, with its anchor."""
+        if link.startswith("#"):
+            return self.path + link
+        return posixpath.normpath(posixpath.join(posixpath.dirname(self.path), link))
+
+
+def anchor_of(title: str) -> str:
+    """The anchor of a heading, by the rule of GitHub."""
+    return re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
+
+
+def without_links(markdown: str) -> str:
+    """Replace each link by its words."""
+    return re.sub(r"!?\[([^]]*)\]\([^)]*\)", r"\1", markdown)
+
+
+def _paths(*patterns: str) -> list[str]:
+    files = (file for pattern in patterns for file in sorted(ROOT.glob(pattern)))
+    return list(dict.fromkeys(f.relative_to(ROOT).as_posix() for f in files if f.is_file()))
+
+
+@functools.cache
+def by_path() -> dict[str, Page]:
+    """All pages, except those that only say where a page went."""
+    moved = former_pages.moved()
+    return {path: Page(path) for path in _paths(*GENERAL, "docs/**/*.md") if path not in moved}
+
+
+@functools.cache
+def attachments() -> list[str]:
+    """The paths of the schemas and examples."""
+    return _paths(*_ATTACHMENTS)
+
+
+def general() -> list[Page]:
+    """The pages that belong to no part, the README first."""
+    return [page for page in by_path().values() if page.path in GENERAL]
+
+
+def _in_order_of(index: Page, pages: list[Page]) -> list[Page]:
+    """Sort pages as an index links to them. Its tables count before its sentences."""
+    lines = sorted(index.text.splitlines(), key=lambda line: not line.startswith("|"))
+    links = map(index.resolve, re.findall(r"\]\(([^)#]+)", "\n".join(lines)))
+    order = [index.path, *links, *(page.path for page in pages)]
+    return sorted(pages, key=lambda page: order.index(page.path))
+
+
+def parts() -> list[list[Page]]:
+    """The pages of each part, its index first, all in the order of the indexes."""
+    folders: dict[str, list[Page]] = {}
+    for page in sorted(by_path().values(), key=lambda page: not page.is_index):
+        if page.path not in GENERAL:
+            folders.setdefault(page.part, []).append(page)
+    main = by_path().get(INDEX, general()[0])
+    indexes = _in_order_of(main, [pages[0] for pages in folders.values()])
+    return [_in_order_of(index, folders[index.part]) for index in indexes]

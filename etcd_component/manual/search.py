@@ -1,0 +1,67 @@
+"""Finds the sections of the manual that are about some words."""
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+from etcd_component.manual import pages
+from etcd_component.manual.pages import Page, Section
+from etcd_component.manual.topics import Place
+
+_FILLERS: Final = re.compile(
+    r"a|an|and|are|by|can|do|does|for|how|i|in|is|it|my|of|on|s|the|to|what|why|with"
+)
+
+
+@dataclass(frozen=True)
+class Hit:
+    """A section, and its sentence or row that fits best."""
+
+    place: Place
+    title: str
+    passage: str
+
+
+def _stems(text: str) -> list[str]:
+    words = (word for word in re.findall(r"\w+", text.lower()) if not _FILLERS.fullmatch(word))
+    return [re.sub(r"(?<=...)(ing|ed|es|e|(?<!s)s)$", "", word) for word in words]
+
+
+def _rank(wanted: list[str], page: Page, section: Section) -> tuple[int, float]:
+    """How many of the words a section has, and how much it is about them."""
+    words = set(wanted)
+    subject, heading = _stems(f"{page.topic} {page.title}"), _stems(section.title)
+    body = _stems(pages.without_links(section.text))
+    score = (
+        4 * len(words & {*heading, *subject}) / len(words)
+        + 2 * len(words & {*heading}) / len(words | {*heading})
+        + (section.level == 1 and words <= {*subject})
+        + (f" {' '.join(wanted)} " in f" {' '.join(body)} ")
+        + sum(word in words for word in body) / (len(body) / 10 + 10)
+    )
+    is_secondary = page.is_index or page.path in pages.GENERAL or page.part == "contributing"
+    return len(words & {*body, *subject}), score / 2 if is_secondary else score
+
+
+def _hit(wanted: list[str], page: Page, section: Section) -> Hit:
+    body = re.sub(r"\A.*|<!--.*-->|```.*|\*\*|\|[-| :]+\|", "", pages.without_links(section.text))
+    passages = [each.strip("| \n") for each in re.split(r"(?<=[.:])\s(?=[A-Z])|\n[\n|-]", body)]
+    best = max(passages, key=lambda each: (len({*wanted} & {*_stems(each)}), bool(each)))
+    if section.level == 1:
+        return Hit(Place(page), page.title, best)
+    return Hit(Place(page, section.anchor), f"{page.title}: {section.title}", best)
+
+
+def search(words: str, limit: int) -> list[Hit]:
+    """The best sections first. Each has more than half of the words."""
+    if not (wanted := _stems(words)):
+        return []
+    ranked = []
+    for page in pages.by_path().values():
+        for section in page.sections:
+            if any(word in section.text.lower() for word in wanted):
+                count, score = _rank(wanted, page, section)
+                if (share := count / len({*wanted})) > 1 / 2:
+                    ranked.append((share**3 * (1 + score), page, section))
+    ranked.sort(key=lambda each: -each[0])
+    return [_hit(wanted, page, section) for _, page, section in ranked[:limit]]

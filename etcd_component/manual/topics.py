@@ -1,0 +1,86 @@
+"""From what a reader types to a place in the manual, and from a link to what a reader can type."""
+
+import posixpath
+import re
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from etcd_component.manual import former_pages, pages
+from etcd_component.manual.pages import Page
+
+
+@dataclass(frozen=True)
+class Place:
+    """A page, or one of its sections."""
+
+    page: Page
+    anchor: str = ""
+
+    @property
+    def topic(self) -> str:
+        """Such as `destroy/the-final-snapshot`. With `#`, some shells would need quotes."""
+        return f"{self.page.topic}/{self.anchor}" if self.anchor else self.page.topic
+
+    @property
+    def text(self) -> str:
+        """Its Markdown; empty if the page has no such section."""
+        return self.page.excerpt(self.anchor) if self.anchor else self.page.text
+
+
+def names() -> list[str]:
+    """The topics of all pages."""
+    return [page.topic for page in pages.by_path().values()]
+
+
+def of_link(link: str) -> str:
+    """The topic of a page, given as a path in the repository, with or without an anchor."""
+    path, _, anchor = posixpath.normpath(link).partition("#")
+    return Place(Page(path), anchor).topic
+
+
+def _path(name: str) -> str | None:
+    """The path of the present or former page with this topic, path or URL."""
+    if (path := re.sub(r".*/(?=docs/)", "", name)) in pages.by_path():
+        return path
+    *folders, file = path.removeprefix("docs/").split("/")
+    if folders and folders[-1] not in {"..", *(page.part for page in pages.by_path().values())}:
+        return None
+    topic = pages.anchor_of(file.removesuffix(".md"))
+    if topic == "readme" and folders:
+        topic = folders[-1]
+    moved = former_pages.moved()
+    known = (each for each in (*pages.by_path(), *moved) if Page(each).topic == topic)
+    return path if path in moved else next(known, None)
+
+
+def _place(name: str, anchor: str) -> Place | None:
+    if not (path := _path(name)):
+        return None
+    path, _, anchor = former_pages.today(path, pages.anchor_of(anchor)).partition("#")
+    return Place(pages.by_path()[path], anchor)
+
+
+def _only_section(title: str) -> Place | None:
+    anchor = pages.anchor_of(title)
+    places = [Place(page, anchor) for page in pages.by_path().values() if page.excerpt(anchor)]
+    return places[0] if len(places) == 1 else None
+
+
+def _trimmed(typed: str) -> str:
+    """Drop the punctuation that is copied with a part of a message."""
+    return typed.lstrip(" `([./").rstrip(" `)].,;:/")
+
+
+def find(typed: str) -> Place | None:
+    """The place for a topic, a path as messages of any release have it, or a unique heading."""
+    typed = _trimmed(typed)
+    name, _, anchor = typed.partition("#")
+    page, _, section = typed.rpartition("/")
+    return _place(name, anchor) or _place(page, section) or _only_section(typed)
+
+
+def attachment(typed: str) -> str | None:
+    """The path of the one schema or example whose path ends like this."""
+    end = PurePosixPath(_trimmed(typed)).parts
+    found = [path for path in pages.attachments() if PurePosixPath(path).parts[-len(end) :] == end]
+    return found[0] if len(found) == 1 else None

@@ -1,0 +1,54 @@
+"""Every page can be read with `etcd-cluster help`, and messages name pages in that way."""
+
+import ast
+import re
+
+import pytest
+
+from etcd_component.cli.arguments import COMMANDS
+from etcd_component.manual import pages, plain_text, topics
+from etcd_component.manual.pages import ROOT
+from tests.docs.test_docs import sources
+
+RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
+"""They have the address to which alerts link, and describe the setting for it."""
+
+
+def opens(topic):
+    return topics.attachment(topic) or ((place := topics.find(topic)) and place.text)
+
+
+def strings(source):
+    nodes = list(ast.walk(ast.parse(source)))
+    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    return [str(n.value) for n in nodes if isinstance(n, ast.Constant) and n not in docstrings]
+
+
+def test_no_message_names_a_page_by_its_file():
+    found = []
+    for file in ROOT.glob("etcd_component/**/*.py"):
+        name, source = str(file.relative_to(ROOT / "etcd_component")), file.read_text()
+        if name.startswith("manual/") or not re.search(r"\.md\b|README", source):
+            continue
+        # Links in the descriptions of parameters are for the generated reference.
+        text = pages.without_links("\n".join(strings(source)))
+        if name in RUNBOOK:
+            text = text.replace("docs/alerts.md", "")
+        found += [f"{name}: {page}" for page in re.findall(r"\S+\.md\b|README", text)]
+    assert not found, "write `etcd-cluster help TOPIC` or `etcd-cluster help TOPIC/SECTION`"
+
+
+def test_every_topic_that_a_message_or_a_page_names_opens():
+    texts = sources() + "".join(page.text for page in pages.by_path().values())
+    named = set(re.findall(r"`etcd-cluster help ([a-z][^`\s]*)`", texts)) - COMMANDS.keys()
+    assert "certificates" in named
+    assert [topic for topic in named if not opens(topic)] == []
+
+
+@pytest.mark.parametrize("page", pages.by_path().values(), ids=pages.by_path())
+def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
+    assert topics.find(page.topic) == topics.find(page.path) == topics.Place(page)
+    prose = re.sub(r"(?ms)^```.*?^```$", "", plain_text.render(page.text, page, 80))
+    assert [line for line in prose.splitlines() if len(line) > 80 and " " in line.strip()] == []
+    links = set(re.findall(r"(?<!`)\[help\s+(\S+?)\]", prose))
+    assert [topic for topic in links if not opens(topic)] == []
