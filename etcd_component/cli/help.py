@@ -13,7 +13,7 @@ from etcd_component.cli import arguments
 from etcd_component.cli.terminal import say, verbatim
 from etcd_component.manual import pages, topics
 from etcd_component.manual.plain_text import fill, render
-from etcd_component.manual.search import search
+from etcd_component.manual.search import definitions, search
 from etcd_component.model.errors import ReportedError
 
 _NARROWEST, _WIDEST = 40, 100
@@ -34,7 +34,7 @@ def run(topic: list[str]) -> None:
     elif typed in arguments.COMMANDS and typed not in topics.names():
         with contextlib.suppress(SystemExit):
             arguments.parse([typed, "--help"])
-        _display("\n" + _results(f"etcd-cluster {typed}", width, limit=3))
+        verbatim("\nAll commands: `etcd-cluster help command-line`")
     elif path := topics.attachment(typed):
         _display((pages.ROOT / path).read_text("utf-8").removesuffix("\n"))
     elif place := topics.find(typed):
@@ -73,8 +73,8 @@ def _page(place: topics.Place, width: int) -> str:
     return "\n".join([text, "", *(fill(note, width) for note in notes)]).rstrip()
 
 
-def _results(typed: str, width: int, limit: int = _HITS) -> str:
-    if not (hits := search(typed, limit)):
+def _results(typed: str, width: int) -> str:
+    if not (hits := search(typed, _HITS)):
         similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
         advice = (
             f"Did you mean `etcd-cluster help {similar[0]}`?" if similar else "Try other words."
@@ -83,12 +83,14 @@ def _results(typed: str, width: int, limit: int = _HITS) -> str:
             f"the manual has nothing about {typed!r}.\n{advice}\n"
             "`etcd-cluster help` lists the topics."
         )
-    return "\n\n".join(
+    rows = (render(table, page, width) for page, table in definitions(typed))
+    sections = (
         f"{fill(hit.title, width)}\n"
         f"{fill(textwrap.shorten(hit.passage, 2 * width - 30), width, '  ', '  ')}\n"
         f"  etcd-cluster help {hit.place.topic}"
         for hit in hits
     )
+    return "\n\n".join([*rows, *sections])
 
 
 def _display(text: str) -> None:

@@ -41,6 +41,10 @@ class Section:
     anchor: str
     text: str
 
+    def has(self, anchor: str) -> bool:
+        """Whether this is the anchor of its heading, or one that it keeps from a former heading."""
+        return anchor == self.anchor or f'<a id="{anchor}">' in self.text
+
 
 @dataclass(frozen=True)
 class Page:
@@ -93,7 +97,7 @@ class Page:
         for section in self.sections:
             if taken and section.level <= taken[0].level:
                 break
-            if taken or section.anchor == anchor:
+            if taken or section.has(anchor):
                 taken.append(section)
         return "".join(section.text for section in taken)
 

@@ -20,9 +20,10 @@ def fill(text: str, width: int, first: str = "", further: str = "") -> str:
     wrapper = textwrap.TextWrapper(
         width, first, further, break_long_words=False, break_on_hyphens=False
     )
+    room = width - len(further) - len("().,")
     text = re.sub(
         r"`[^`]*`|\[help \S+\]",
-        lambda span: span[0].replace(" ", _NO_BREAK) if len(span[0]) < width * 2 // 3 else span[0],
+        lambda span: span[0].replace(" ", _NO_BREAK) if len(span[0]) <= room else span[0],
         text,
     )
     return wrapper.fill(text).replace(_NO_BREAK, " ")

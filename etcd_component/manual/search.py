@@ -44,7 +44,9 @@ def _rank(wanted: list[str], page: Page, section: Section) -> tuple[int, float]:
 
 
 def _hit(wanted: list[str], page: Page, section: Section) -> Hit:
-    body = re.sub(r"\A.*|<!--.*-->|```.*|\*\*|\|[-| :]+\|", "", pages.without_links(section.text))
+    body = re.sub(
+        r"\A.*|<!--.*-->|<a id.*?/a>|```.*|\*\*|\|[-| :]+\|", "", pages.without_links(section.text)
+    )
     passages = [each.strip("| \n") for each in re.split(r"(?<=[.:])\s(?=[A-Z])|\n[\n|-]", body)]
     best = max(passages, key=lambda each: (len({*wanted} & {*_stems(each)}), bool(each)))
     if section.level == 1:
@@ -65,3 +67,14 @@ def search(words: str, limit: int) -> list[Hit]:
                     ranked.append((share**3 * (1 + score), page, section))
     ranked.sort(key=lambda each: -each[0])
     return [_hit(wanted, page, section) for _, page, section in ranked[:limit]]
+
+
+def definitions(name: str) -> list[tuple[Page, str]]:
+    """The reference's rows for a parameter, output or finding, each as a table in Markdown."""
+    found = []
+    for page in pages.by_path().values():
+        if page.part == "reference":
+            for head, body in re.findall(r"(?m)^(\|.*\n\|.*\n)((?:\|.*\n)+)", page.text):
+                if rows := re.findall(rf"(?m)^\| `{re.escape(name)}` \|.*\n", body):
+                    found.append((page, head + "".join(rows)))
+    return found

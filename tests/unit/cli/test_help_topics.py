@@ -137,9 +137,15 @@ def test_what_is_not_in_the_manual_is_not_shown(shown, typed):
     assert "nothing about" in shown(typed, status=1)
 
 
-def test_a_command_without_a_page_shows_its_arguments(shown, tmp_path):
-    (tmp_path / "docs/care/keys.md").write_text("# Keys\n\nRun `etcd-cluster relogin`.\n")
-    assert re.search(r"(?s)--ssh-key.*etcd-cluster help keys", shown("relogin"))
+def test_a_command_without_a_page_shows_its_arguments(shown):
+    assert "--ssh-key" in shown("relogin")
+
+
+def test_the_row_of_a_parameter_comes_before_the_sections_that_mention_it(shown, tmp_path):
+    (tmp_path / "docs/reference").mkdir()
+    table = "| name | default |\n|---|---|\n| `ab` | 1 |\n| `ab_c` | 2 |\n"
+    (tmp_path / "docs/reference/names.md").write_text(f"# Names\n\n{table}")
+    assert shown("ab").startswith("name  default\n----  -------\n`ab`  1\n\nNames\n")
 
 
 def test_only_a_text_that_is_longer_than_the_terminal_goes_to_the_pager(shown, monkeypatch):
