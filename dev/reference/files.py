@@ -8,6 +8,7 @@ from typing import Any, Final
 from dev.reference import (
     argument_classes,
     clients_page,
+    diagrams,
     example_stack,
     package_schema,
     page,
@@ -39,6 +40,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs" / "schema" / "site.json": _json(schemas.site()),
         ROOT / "plugin" / "schema.json": _json(package_schema.schema(package)),
         **{ROOT / path: signposts.text(path) for path in former_pages.moved()},
+        **{ROOT / "docs/pictures" / name: text for name, text in diagrams.files().items()},
     }
 
 
