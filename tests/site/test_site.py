@@ -1,0 +1,138 @@
+"""The site, served on loopback and read with Chromium."""
+
+import functools
+import re
+import subprocess
+import sys
+import threading
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from etcd_component.manual import former_pages, pages
+from etcd_component.manual.pages import ROOT
+
+PHONE = {"width": 375, "height": 700}
+BUILD_OTHER_PAGES = """\
+import pathlib, runpy, sys
+from etcd_component.manual import pages
+pages.ROOT = pathlib.Path(sys.argv.pop())
+runpy.run_module("dev.site")
+"""
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("site")
+    subprocess.run([sys.executable, "-m", "dev.site", folder], cwd=ROOT, check=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def address(site):
+    handler = functools.partial(SimpleHTTPRequestHandler, directory=site)
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def browser():
+    from playwright.sync_api import sync_playwright  # Only installed when this part runs.
+
+    chromium = subprocess.check_output([ROOT / "dev/get-chromium"], text=True).strip()
+    only_loopback = [
+        "--no-proxy-server",
+        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    ]
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=chromium, args=only_loopback)
+
+
+@pytest.fixture
+def tab(browser, address):
+    """It fails the test for a request to another host, and for an error of a script."""
+    tab, requests, errors = browser.new_page(base_url=address), [], []
+    tab.set_default_timeout(120_000)
+    tab.on("request", lambda request: requests.append(request.url))
+    tab.on("pageerror", lambda error: errors.append(error.message))
+    yield tab
+    tab.close()
+    assert [url for url in requests if not url.startswith((address, "file:"))] == []
+    assert errors == []
+
+
+def html(link):
+    return link.replace(".md", ".html")
+
+
+@pytest.mark.parametrize("opened", ["from a server", "as a file"])
+def test_a_search_for_the_error_of_a_full_database_leads_to_the_cure(tab, site, opened):
+    tab.goto((site / "index.html").as_uri() if opened == "as a file" else "/")
+    tab.get_by_placeholder("Search").fill("database space exceeded")
+    tab.keyboard.press("Enter")
+    tab.locator("ul.search a").first.click()
+    tab.wait_for_url(re.compile("/docs/"))
+    assert "/docs/operations/defrag.html" in tab.url
+    assert "etcd-cluster defrag" in tab.locator("article").inner_text()
+
+
+def test_the_menu_of_a_phone_has_every_page_in_the_order_of_the_indexes(tab):
+    tab.set_viewport_size(PHONE)
+    tab.goto("/")
+    tab.locator(".nav-overlay-icon").click()
+    links = tab.locator(".sidebar-tree a")
+    listed = links.evaluate_all("links => links.map(link => link.getAttribute('href'))")
+    in_parts = [html(page.path) for part in pages.parts() for page in part]
+    assert listed[1 : len(in_parts) + 1] == in_parts
+    assert {"README.html", *listed} == {*map(html, pages.by_path())}
+    links.nth(1).click()
+    tab.wait_for_url(in_parts[0])
+
+
+@pytest.mark.parametrize("name", sorted(file.name for file in ROOT.glob("docs/pictures/*.svg")))
+def test_a_diagram_shows_and_its_page_fits_a_phone(tab, name):
+    page = next(page for page in pages.by_path().values() if f"{name})" in page.text)
+    tab.set_viewport_size(PHONE)
+    tab.goto(html(page.path))
+    assert tab.locator(f"img[src$='{name}']").evaluate("image => image.naturalWidth")
+    assert tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
+
+
+def test_a_link_of_a_released_message_leads_to_its_section(tab):
+    former = "zones.md#the-leaders-zone"
+    tab.goto(f"docs/{former}", wait_until="commit")
+    tab.locator(":target a.reference").click()
+    tab.wait_for_url(html(former_pages.LINKS[former].partition("#")[0]) + "#*")
+    assert "zone" in tab.locator(":target").inner_text()
+
+
+def test_the_paths_and_anchors_of_the_repository_exist(site):
+    for path in (*pages.by_path(), *former_pages.moved()):
+        found = set(re.findall(r' id="(.*?)"', (site / html(path)).read_text()))
+        assert {section.anchor for section in pages.Page(path).sections} <= found, path
+        assert (site / path / "index.html").exists()
+    for schema in ROOT.glob("docs/schema/*.json"):
+        assert (site / schema.relative_to(ROOT)).read_text() == schema.read_text()
+
+
+def test_no_page_loads_anything_from_another_host(site):
+    remote = re.compile(r"""(?: src=|<link [^>]*href=|url\(|@import )["']?(?:https?:)?//\S+""")
+    files = (file for file in site.rglob("*") if file.suffix in {".html", ".css", ".svg"})
+    assert [found for file in files for found in remote.findall(file.read_text())] == []
+
+
+def test_the_build_fails_and_names_each_broken_link(tmp_path):
+    (tmp_path / "docs/schema").mkdir(parents=True)
+    (tmp_path / "docs/README.md").write_text("# Index\n\n## Here\n")
+    (tmp_path / "README.md").write_text(
+        "# Start\n\n[a](no-page.md) [b](docs/README.md#no-anchor) [c](#no-section)"
+        " ![d](no-picture.svg) [e](no-file.py) [f](docs/README.md#here)\n"
+    )
+    command = [sys.executable, "-c", BUILD_OTHER_PAGES, tmp_path / "build", tmp_path]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    named = re.findall(r"WARNING.*no-(\w+)", done.stderr)
+    assert sorted(named) == ["anchor", "file", "page", "picture", "section"], done.stderr
+    assert done.stderr.count("WARNING") == len(named)
