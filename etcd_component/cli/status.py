@@ -26,7 +26,9 @@ def run(stack: str, *, print_json: bool, no_ssh: bool) -> int:
     else:
         colour = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
         width = min(shutil.get_terminal_size((_MAX_WIDTH, 0)).columns, _MAX_WIDTH)
-        terminal.verbatim(as_text(reports, width=width, colour=colour), end="")
+        terminal.verbatim(
+            as_text(reports, width=width, colour=colour, is_terminal=sys.stdout.isatty()), end=""
+        )
     return max(report.exit for report in reports)
 
 

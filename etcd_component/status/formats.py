@@ -42,18 +42,25 @@ _MAX_HEALTH = 16
 _COLOURS = {ExitStatus.HEALTHY: "1;32", ExitStatus.FINDINGS: "1;33", ExitStatus.NO_QUORUM: "1;31"}
 
 
-def as_text(reports: Iterable[Report], *, width: int, colour: bool) -> str:
-    """One paragraph, table and list of findings for each cluster."""
+def as_text(
+    reports: Iterable[Report], *, width: int, colour: bool, is_terminal: bool = False
+) -> str:
+    """One paragraph, table and list of findings for each cluster.
+
+    Only a terminal gets fewer columns, because a script may read them by position.
+    """
     paragraphs = []
     for report in reports:
-        first, *rest = map(printable, _cluster_lines(report, width))
+        first, *rest = map(
+            printable, _cluster_lines(report, width, width if is_terminal else _WIDE)
+        )
         if colour:
             first = f"\x1b[{_COLOURS[report.exit]}m{first}\x1b[0m"
         paragraphs.append("".join(f"{line}\n" for line in (first, *rest)))
     return "\n".join(paragraphs)
 
 
-def _cluster_lines(report: Report, width: int) -> Iterator[str]:
+def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {verdict(report)}"
     yield from textwrap.wrap(_summary(report), width, subsequent_indent="  ")
     yield from zones.lines(report)
@@ -66,7 +73,7 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
         last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
         yield f"last defragmentation: {last if timer.finished else 'none'}"
     yield ""
-    yield from _fitting_table([_cells(row) for row in report.rows], width)
+    yield from _fitting_table([_cells(row) for row in report.rows], table_width)
     yield ""
     if not report.findings:
         yield "No drift."

@@ -274,8 +274,9 @@ def test_commands_reach_this_cluster_and_no_other(
 
 @pytest.mark.parametrize("name", sorted(FAULTS.keys() - {"peer url"}))
 def test_a_report_fits_80_columns(report_of, name):
-    text = formats.as_text([report_of({3: name})], width=80, colour=False)
+    text = formats.as_text([report_of({3: name})], width=80, colour=False, is_terminal=True)
     assert max(map(len, text.splitlines())) <= 80, text
+    assert "cert expires" in formats.as_text([report_of({3: name})], width=80, colour=False)
 
 
 def test_a_healthy_cluster_has_no_fix(report_of):
