@@ -91,6 +91,11 @@ def _is_silent(member: str, report: Report) -> bool:
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
     """The steps for one problem, and for the others that can be fixed along with it."""
+    if _is_unexplained(first):
+        # Without a known cause, the fault may be on any of the members that do not serve.
+        return _unique(
+            step for each in filter(_is_unexplained, problems) for step in each.own_steps
+        )
     if first.kind is RemedyKind.MANUAL:
         alike = [each for each in problems if _shape(each) == _shape(first)]
         # Step by step, so that one update follows all edits.
@@ -121,8 +126,7 @@ def _is_unexplained(finding: Finding) -> bool:
 
 
 def _shape(finding: Finding) -> tuple[str, list[Action | type]]:
-    # Without a known cause, the fault may be on any of the members that do not serve.
-    return "" if _is_unexplained(finding) else finding.key, [
+    return finding.key, [
         step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
     ]
 

@@ -7,6 +7,8 @@ from etcd_component.status.results import Finding, Row
 
 _FROM_A_MACHINE = re.compile("Permission denied|Host key|sudo|python3|etcd-node")
 """Errors of ssh and of the remote command that only a running machine can cause."""
+_WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")
+"""After a cut, TCP may wait that long before it sends again on an old connection."""
 
 
 def no_answer(row: Row, ssh_error: str) -> Finding:
@@ -16,6 +18,9 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
     problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
     if row.facts and not is_active:
         remedy = NO_REMEDY  # A unit that is down has a finding of its own.
+    elif is_active and seen.is_silent:
+        problem = "etcd accepts connections, but hangs"
+        remedy = Remedy("{look}", wait=_WAIT, look=row.unknown_cause)
     elif _shows_life(row, ssh_error):
         remedy = row.unknown_cause
     else:

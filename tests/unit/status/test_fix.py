@@ -190,7 +190,7 @@ def test_an_update_that_a_cut_has_stopped_waits_for_the_network(report_of):
     assert closing(report) == "Fix: mend etcd-3.\n"
 
 
-@pytest.mark.parametrize("name", ["never ready", "crashes", "no leader", "hangs", "lag"])
+@pytest.mark.parametrize("name", ["never ready", "crashes", "no leader", "lag"])
 def test_without_evidence_it_says_where_to_look(report_of, name):
     report = report_of({3: name})
     assert not any(each.steps or "address" in each.message for each in report.findings)
@@ -305,3 +305,7 @@ def test_every_problem_in_the_source_has_a_remedy():
 def test_the_machines_of_a_lost_majority_come_before_a_cause_on_the_survivor(report_of):
     steps = fix.steps_of(report_of({1: "slow disk", 2: "off", 3: "off"}))
     assert [step.action for step in steps] == [Action.START_MACHINE] * 2
+
+
+def test_a_member_that_hangs_gets_time_to_recover_from_a_cut(report_of):
+    assert "check again in two minutes.\n  2. On etcd-3" in closing(report_of({3: "hangs"}))
