@@ -26,7 +26,7 @@ def _overview() -> str:
             (315, 15, 270, 60), AMBER, "*Pulumi and etcd-cluster\non your machine or in a pipeline"
         ),
         arrow("M350 75 V145", dashed=True),
-        words(360, 110, "22, SSH: changes\n2379: health checks", "start"),
+        words(360, 110, "22, SSH: changes\n2379, if open: health checks", "start"),
         box((15, 147, 570, 135), GREY),
         *(
             box((35 + 200 * n, 165, 130, 56), BLUE, f"*etcd-{n + 1}\na Linux node")
@@ -40,7 +40,7 @@ def _overview() -> str:
         words(60, 317, "2379: etcd's metrics\n2381: node metrics", "start"),
         box((15, 350, 235, 50), GREY, "*Monitor\noptional"),
         arrow("M350 282 V348"),
-        words(360, 317, "443, S3 or 22, SFTP:\nsent by a timer on the nodes", "start"),
+        words(360, 317, "443 (S3) or 22 (SFTP)\nsent by a timer on the nodes", "start"),
         box((315, 350, 270, 50), GREY, "*Off-site backups\noptional"),
         words(
             300,
