@@ -1,5 +1,7 @@
 """The settings of Sphinx."""
 
+from pathlib import Path
+
 from etcd_component.manual import pages
 
 project = html_title = "etcd with Pulumi"
@@ -17,4 +19,4 @@ html_theme = "furo"
 html_static_path = ["static"]
 html_css_files = ["manual.css"]
 html_copy_source = html_show_copyright = html_use_index = False
-html_search_scorer = "scorer.js"
+html_search_scorer = str(Path(__file__).with_name("scorer.js"))
