@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from pathlib import Path
 
 from dev.lab import Lab
 from dev.nodes import login_faults, machine_faults, network_faults
@@ -22,6 +24,8 @@ _NUMBER = number_of(_POSITION)
 _FLUSH = 1.5
 """Seconds."""
 _POLL = 0.1
+_RETRANSMISSION = 120
+"""Seconds: the longest pause of TCP before it repeats a lost packet."""
 _USE_UP_INODES = """mkdir /data/many; cd /data/many
 seq "$(df --output=iavail . | tail -n 1)" | xargs touch || :"""
 _HANG = 'case $BASH_EXECUTION_STRING in *" rollout "*) touch /root/hangs; sleep 300;; esac\n'
@@ -91,6 +95,22 @@ def _on_node(inject: Callable[[Lab, int], AbstractContextManager[None]]) -> Inje
     return lambda scene: inject(scene.site.lab, _NUMBER)
 
 
+def _losing_packets(inject: Callable[[Lab, int], AbstractContextManager[None]]) -> Inject:
+    """After the cure, etcd's connections stay stuck until TCP tries again."""
+
+    @contextmanager
+    def until_reconnected(scene: Scene) -> Iterator[None]:
+        begun = time.monotonic()
+        with inject(scene.site.lab, _NUMBER):
+            yield
+        # The pauses double, so none is longer than the loss has lasted.
+        deadline = time.monotonic() + min(time.monotonic() - begun, _RETRANSMISSION)
+        while time.monotonic() < deadline and _POSITION not in scene.members.serving():
+            time.sleep(1)
+
+    return until_reconnected
+
+
 @contextmanager
 def _in_background(work: Callable[[threading.Event], None]) -> Iterator[None]:
     """The event is set when the block is over."""
@@ -121,10 +141,16 @@ def _slow_disk(lab: Lab, number: int) -> AbstractContextManager[None]:
             with suppress(AssertionError, OSError, ValueError):  # No etcd runs, or it has ended.
                 etcd = machine_faults.etcd_process(lab, number)
                 with machine_faults.slow_disk(lab, number, _FLUSH):
-                    while machine_faults.etcd_process(lab, number) == etcd and not over.is_set():
-                        over.wait(_POLL)
+                    while not over.wait(5 * _POLL) and _is_traced(etcd):
+                        pass
 
     return _in_background(delay_each_etcd)
+
+
+def _is_traced(pid: int) -> bool:
+    """Whether all its threads are: strace can miss those that start while it attaches."""
+    threads = Path(f"/proc/{pid}/task").iterdir()
+    return all("TracerPid:\t0" not in (each / "status").read_text() for each in threads)
 
 
 def _no_inodes(lab: Lab, number: int) -> AbstractContextManager[None]:
@@ -166,8 +192,8 @@ def _power_cut(scene: Scene) -> Iterator[None]:
 
 KINDS: Mapping[Fault, Kind] = {
     Fault.PEER_PORT_CLOSED: Kind(_on_node(network_faults.closed_port), "open port 2380"),
-    Fault.SMALL_MTU: Kind(_on_node(network_faults.small_mtu), "MTU", serves=False),
-    Fault.CUT_OFF: Kind(_on_node(_cut_off), "network between", serves=False),
+    Fault.SMALL_MTU: Kind(_losing_packets(network_faults.small_mtu), "MTU", serves=False),
+    Fault.CUT_OFF: Kind(_losing_packets(_cut_off), "network between", serves=False),
     Fault.SLOW_DISK: Kind(_on_node(_slow_disk), "disk .*faster", serves=False),
     Fault.NO_INODES: Kind(_on_node(_no_inodes), "inodes"),
     Fault.NO_FORWARDING: Kind(

@@ -62,7 +62,7 @@ _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
 _CURES: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
     r"[Ss]tart the members? that": lambda match: (Manual(Action.START_MACHINE, match[0]),),
     r"if its data is lost, remove its member": lambda _: (REMOVE_MEMBER, UP),
-    r"[Ff]ree (some )?space on": lambda match: (Manual(Action.FREE_DISK, match[0]),),
+    r"[Ff]ree (some )?space (or inodes )?on": lambda match: (Manual(Action.FREE_DISK, match[0]),),
     rf"{_INSTANCE}(?:[Rr]aise|[Ss]et) `?(etcd_(?:repair|rejoin))": lambda match: (
         Edit(match[2], Change.RAISE, match[1]),
         UP,

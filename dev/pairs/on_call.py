@@ -51,7 +51,7 @@ class OnCall:
         """Nothing is tried yet."""
         self._scene, self._fault = scene, fault
         self._tried: list[object] = []
-        self._advice = _Advice()
+        self._advice, self._is_content = _Advice(), False
 
     @property
     def rounds(self) -> int:
@@ -64,6 +64,8 @@ class OnCall:
         while not scene.story.is_destroyed:
             scene.settle(without=self._fault.unserving)
             eventually(partial(self._read_advice, outcome), PATIENCE)
+            if self._is_content:
+                self._fault.require_harmless()
             if not self._advice.steps:
                 return
             scene.note(f"round {self.rounds}: {self._advice.steps}")
@@ -91,10 +93,9 @@ class OnCall:
             self._own_remedy(outcome), fix, not (problems or scene.story.is_applied)
         )
         remedy = self._advice.steps
-        if not status.status:
-            self._fault.require_harmless()
-            if not remedy:
-                return
+        self._is_content = not status.status
+        if self._is_content and not remedy:
+            return
         seen = f"after {self.rounds} rounds {problems}; {error[:600]}"
         if not remedy:
             raise Violation(ADVICE, f"no step is advised {seen}")
