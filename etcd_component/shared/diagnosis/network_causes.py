@@ -101,7 +101,8 @@ def only_established(name: str, faults: Sequence[Fault]) -> Cause:
 def _restore(name: str, faults: Sequence[Fault]) -> str:
     return (
         f"restore the network between {name} and {_others(name, faults)}: routes and firewalls must"
-        f" let {_ports(faults)} through in both directions"
+        f" let {_ports(faults)} through in both directions; etcd may then need two minutes to"
+        " reconnect"
     )
 
 

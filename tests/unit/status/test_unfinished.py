@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status import desired, formats
+from etcd_component.status import desired, fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Observation
@@ -95,6 +95,13 @@ def test_a_member_without_data_gets_a_cure_that_works_in_half_an_upgrade(well, f
     report = analyze(with_status(seen, 1, version=first))
     (lost,) = (each for each in report.findings if each.key == "data-lost")
     assert (report.findings[0].steps, lost.steps[0]) == ((), edit)
+
+
+@pytest.mark.parametrize(("upgraded", "first"), [(1, "3.6.16"), (3, "3.6.14")])
+def test_an_update_whose_version_the_nodes_refuse_is_not_advised_again(well, upgraded, first):
+    seen = during(well, Operation.DOWNGRADE, 1, 2, 3, version="3.5.35")
+    report = analyze(with_status(seen, upgraded, version="3.7.3"))
+    assert fix.steps_of(report) == (Edit("etcd_version", first), UP)
 
 
 def test_only_a_restore_is_advised_for_an_only_member_without_data():
