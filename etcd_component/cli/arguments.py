@@ -1,12 +1,15 @@
 """The commands of `etcd-cluster` and their arguments."""
 
 import argparse
+import re
+import shutil
 import textwrap
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
-from etcd_component.cli import installation
+from etcd_component.cli import installation, mistakes, project
 
+PROGRAM: Final = "etcd-cluster"
 UNREADABLE: Final = 3
 """Exit status. Not 2, which `status` uses for a lost quorum."""
 
@@ -60,6 +63,7 @@ COMMANDS: Final = {
     "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all",
         "remove the clusters and DELETE THEIR DATA, also if a machine is down; backups stay"),
     "help": ("help.run", "topic", "list, show or search the pages of the manual"),
+    "completion": ("completion.run", "shell", "print the completion script for bash, zsh or fish"),
 }
 
 _GROUPS: Final = {
@@ -70,7 +74,7 @@ _GROUPS: Final = {
     "Back up": "backup backups backup-verify backup-key",
     "Repair the Pulumi state": "recover relogin migrate",
     "Remove": "removal destroy",
-    "Read the manual": "help",
+    "Get help": "help completion",
 }
 
 # By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
@@ -81,6 +85,7 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
     "hosts": ("HOST", "the machines of all members, as `ssh` reaches them", {"nargs": "*"}),
     "topic": ("TOPIC", "a page, PAGE/SECTION, or words to search for", {"nargs": "*"}),
+    "shell": ("SHELL", "%(choices)s", {"choices": ("bash", "zsh", "fish")}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
@@ -139,34 +144,103 @@ _STATUSES: Final = {
 }
 _PASS_ON: Final = ("preview", "up")
 
-_WIDTH: Final = 100
-_INTRODUCTION: Final = """\
-Inspect and maintain the etcd clusters of a Pulumi stack. To change a cluster, edit its inventory
-and run `pulumi up`."""
+_NARROWEST, _WIDEST = 40, 100
+_INTRODUCTION: Final = (
+    "Inspect and maintain the etcd clusters of a Pulumi stack. To change a cluster, edit its"
+    " inventory and run `pulumi up`."
+)
 _EXAMPLES: Final = """\
-Examples, for the stack prod:
-  etcd-cluster status prod                     # is it healthy, and if not, what is the fix?
-  eval "$(etcd-cluster etcdctl prod)"          # use etcdctl as root in this shell
-  etcd-cluster client prod pg-main ./pg-main   # write the files for the client pg-main
-  etcd-cluster defrag prod                     # cure "database space exceeded"
+Examples for the stack prod; without its name, the selected stack is used:
+  etcd-cluster status prod                # is it healthy, and what is the fix?
+  eval "$(etcd-cluster etcdctl prod)"     # use etcdctl as root in this shell
+  etcd-cluster client prod pg-main ./pg   # write the files of a client
+  etcd-cluster defrag prod                # cure "database space exceeded\""""
+_NOTES: Final = (
+    (
+        "There is no restore command. To restore a backup, add"
+        " `etcd_restore: { from: latest, number: 1 }` to the inventory (in a program: the argument"
+        " `restore`), and run `pulumi up`. See `etcd-cluster help restore`, and"
+        " `etcd-cluster help on-call` for other emergencies."
+    ),
+    "`etcd-cluster COMMAND --help` explains the arguments of a command.",
+)
+_PASSED_ON: Final = "What follows -- is passed on to `pulumi`."
+_LOADING: Final = (
+    'Add `eval "$(etcd-cluster completion bash)"` to ~/.bashrc, the same with zsh to ~/.zshrc after'
+    " compinit, or `etcd-cluster completion fish | source` to ~/.config/fish/config.fish."
+)
 
-There is no restore command. To restore a backup, add `etcd_restore: { from: latest, number: 1 }`
-to the inventory (in a program: the argument `restore`), and run `pulumi up`.
-See `etcd-cluster help restore`, and `etcd-cluster help on-call` for other emergencies.
 
-`etcd-cluster COMMAND --help` explains the arguments of a command."""
+def _filled(text: str, label: str = "") -> str:
+    """A paragraph beside a label, as wide as the terminal. What is in backquotes stays whole."""
+    width = max(_NARROWEST, min(shutil.get_terminal_size().columns - 1, _WIDEST))
+    return textwrap.fill(
+        re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text),
+        width,
+        initial_indent=label,
+        subsequent_indent=" " * len(label),
+        break_long_words=False,
+        break_on_hyphens=False,
+    ).replace("\0", " ")
 
 
-def _overview() -> str:
-    """The text of the help: all commands by subject."""
-    parts = [_INTRODUCTION]
-    for heading, names in _GROUPS.items():
-        lines = (
-            textwrap.fill(f"    {name:<15}{COMMANDS[name][2]}", _WIDTH, subsequent_indent=" " * 19)
-            for name in names.split()
-        )
-        parts.append("\n".join([f"{heading}:", *lines]))
-    return "\n\n".join(parts)
+class _Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        self.refuse(message, f"`{self.prog} --help` explains the arguments.")
+
+    def refuse(self, problem: str, *advice: str) -> NoReturn:
+        lines = map(_filled, (f"{self.prog}: {problem}", *advice))
+        self.exit(UNREADABLE, "\n".join(lines) + "\n")
+
+
+class _MainParser(_Parser):
+    def format_help(self) -> str:
+        """All commands by subject."""
+        usage = f"usage: {PROGRAM} COMMAND [ARGUMENT ...]\n       {PROGRAM} --help | --version"
+        parts = [usage, _filled(_INTRODUCTION)]
+        for heading, names in _GROUPS.items():
+            lines = (_filled(COMMANDS[name][2], f"    {name:<15}") for name in names.split())
+            parts.append("\n".join([f"{heading}:", *lines]))
+        return "\n\n".join([*parts, _EXAMPLES, *map(_filled, _NOTES)]) + "\n"
+
+
+def main_parser() -> _Parser:
+    """The parser of a command line without a command."""
+    parser = _MainParser(prog=PROGRAM)
+    parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
+    return parser
+
+
+def _epilog(name: str) -> str:
+    if name in _STATUSES:
+        has_stack = "stack" in COMMANDS[name][1]
+        cause = "the stack cannot be read" if has_stack else "a login is not usable"
+        statuses = [*_STATUSES[name].split("; "), f"3 {cause}, or the command line is wrong"]
+        return "\n".join(["exit status:", *(_filled(s[2:], f"  {s[0]}  ") for s in statuses)])
+    return _filled(_PASSED_ON if name in _PASS_ON else _LOADING if name == "completion" else "")
+
+
+def parser_of(name: str) -> _Parser:
+    """The parser of the words after a command."""
+    function, arguments, purpose = COMMANDS[name]
+    parser = _Parser(
+        prog=f"{PROGRAM} {name}",
+        description=_filled(f"{purpose[0].upper()}{purpose[1:]}."),
+        epilog=_epilog(name),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        # As an abbreviation, --root-password would invite a password on the command line.
+        allow_abbrev=_PASSWORD not in arguments,
+    )
+    failure = UNREADABLE if name in _STATUSES else 1
+    parser.set_defaults(command=name, function=function, failure=failure)
+    for argument in arguments.split():
+        value, text, more = _ARGUMENTS[argument]
+        more = more | ({"metavar": value} if value else {"action": "store_true"})
+        if argument == "stack":
+            more |= {"nargs": "?"}
+            text += "; if omitted, the selected one"
+        parser.add_argument(argument, help=text, **more)
+    return parser
 
 
 def parse(words: list[str]) -> dict[str, Any]:
@@ -174,37 +248,27 @@ def parse(words: list[str]) -> dict[str, Any]:
 
     Raises SystemExit after help and usage errors.
     """
-    parser = argparse.ArgumentParser(
-        prog="etcd-cluster",
-        usage="%(prog)s COMMAND [ARGUMENT ...]",
-        description=_overview(),
-        epilog=_EXAMPLES,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
-    parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
-    commands = parser.add_subparsers(
-        prog=parser.prog, dest="command", metavar="COMMAND", required=True, help=argparse.SUPPRESS
-    )
-    for name, (function, arguments, purpose) in COMMANDS.items():
-        # As an abbreviation, --root-password would invite a password on the command line.
-        has_password = _PASSWORD in arguments
-        command = commands.add_parser(name, description=purpose, allow_abbrev=not has_password)
-        command.set_defaults(function=function, failure=UNREADABLE if name in _STATUSES else 1)
-        if name in _STATUSES:
-            cause = "the stack cannot be read" if "stack" in arguments else "a login is not usable"
-            command.epilog = (
-                f"Exit status: {_STATUSES[name]}; 3 {cause}, or the command line is wrong."
-            )
-        elif name in _PASS_ON:
-            command.epilog = "What follows -- is passed on to `pulumi`."
-        for argument in arguments.split():
-            value, text, more = _ARGUMENTS[argument]
-            more = more | ({"metavar": value} if value else {"action": "store_true"})
-            if argument == "stack" and "directory" not in arguments:
-                more |= {"nargs": "?"}
-                text += "; if omitted, the selected one"
-            command.add_argument(argument, help=text, **more)
-    if "--" in words and words[0] in _PASS_ON:
-        end = words.index("--")
-        return vars(parser.parse_args(words[:end])) | {"options": words[end + 1 :]}
-    return vars(parser.parse_args(words or ["--help"]))
+    name, *rest = words or ["--help"]
+    if name not in COMMANDS:
+        parser = main_parser()
+        parser.parse_known_args([name])
+        parser.refuse(*mistakes.of_command(words, COMMANDS))
+    passed_on = {}
+    if "--" in rest and name in _PASS_ON:
+        end = rest.index("--")
+        rest, passed_on = rest[:end], {"options": rest[end + 1 :]}
+    parser = parser_of(name)
+    found, extra = parser.parse_known_args(rest)
+    if extra and "directory" in found:
+        # In `monitoring prod --at X DIR`, argparse has taken `prod` for the directory.
+        found, extra = parser.parse_known_intermixed_args(rest)
+    if extra:
+        problem = mistakes.of_arguments(extra, COMMANDS[name][1].split())
+        parser.error(f"{problem} {_PASSED_ON}" if name in _PASS_ON else problem)
+    if "directory" in found and found.stack is None and found.directory.name in rest:
+        # `monitoring prod` must not write the keys of the selected stack into ./prod.
+        first = getattr(found, "name", found.directory.name)
+        if first in project.stacks():
+            fix = f"If {found.directory} is the directory, write ./{found.directory}"
+            parser.error(f"{first} is a stack, so DIR is missing. {fix}")
+    return vars(found) | passed_on

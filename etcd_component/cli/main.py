@@ -1,6 +1,7 @@
 """The command line, `etcd-cluster`. A command's module is imported when it runs, to start fast."""
 
 import importlib
+import os
 import signal
 import sys
 
@@ -14,6 +15,10 @@ from etcd_component.model.errors import InvalidInventory, ReportedError
 
 def main() -> int:
     """Run the command of the command line; return the exit status."""
+    if "_ARGCOMPLETE" in os.environ:
+        from etcd_component.cli import completion
+
+        completion.answer()
     try:
         arguments = parse(sys.argv[1:])
     except SystemExit as end:

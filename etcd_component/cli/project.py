@@ -30,6 +30,15 @@ def settings() -> dict[str, Any]:
         return {}
 
 
+def stacks() -> list[str]:
+    """The stacks that have a file in the project, which needs neither backend nor passphrase."""
+    if not (path := file()):
+        return []
+    folder = path.parent / str(settings().get("stackConfigDir", ""))
+    files = folder.glob(f"Pulumi.*{path.suffix}")
+    return sorted(each.stem.removeprefix("Pulumi.") for each in files)
+
+
 def name_of(stack: str) -> str:
     """The project of a stack, from its full name or else the project file; empty if unknown."""
     return "".join(stack.split("/")[1:-1]) or settings().get("name", "")

@@ -40,3 +40,9 @@ def test_only_an_optional_stack_is_called_optional(shown, name):
     text = " ".join(shown(name, "--help").split())
     assert text.startswith(f"usage: etcd-cluster {name} [-h]")
     assert ("if omitted, the selected one" in text) == ("[STACK]" in text)
+
+
+@pytest.mark.parametrize("name", ["", *COMMANDS])
+def test_it_fits_80_columns(shown, monkeypatch, name):
+    monkeypatch.setenv("COLUMNS", "80")
+    assert max(map(len, shown(*name.split(), "--help").splitlines())) < 80

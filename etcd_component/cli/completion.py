@@ -1,0 +1,38 @@
+"""Completion in shells, by argcomplete. It reads only local files, and never runs `pulumi`."""
+
+import argparse
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from argcomplete.completers import DirectoriesCompleter, FilesCompleter
+from argcomplete.finders import CompletionFinder
+from argcomplete.shell_integration import shellcode
+
+from etcd_component.cli import arguments, project
+from etcd_component.cli.terminal import verbatim
+from etcd_component.manual import topics
+
+
+def run(shell: str) -> None:
+    """Print the script with which a shell asks this program for completions."""
+    verbatim(shellcode([arguments.PROGRAM], use_defaults=False, shell=shell))
+
+
+def answer() -> None:
+    """Give that script the completions that it asks for, and end the process."""
+    parser = arguments.main_parser()
+    commands = parser.add_subparsers()
+    for name, (_, _, purpose) in arguments.COMMANDS.items():
+        commands.add_parser(name, help=purpose, parents=[arguments.parser_of(name)], add_help=False)
+    completer: Any = _values
+    CompletionFinder()(parser, always_complete_options=False, default_completer=completer)
+
+
+def _values(action: argparse.Action, **context: Any) -> Iterable[str]:
+    completers: dict[object, Callable[..., Any]] = {
+        "STACK": lambda **_: project.stacks(),
+        "TOPIC": lambda **_: topics.names(),
+        "FILE": FilesCompleter(),
+        "DIR": DirectoriesCompleter(),
+    }
+    return completers[action.metavar](**context) if action.metavar in completers else ()

@@ -1,0 +1,88 @@
+"""What to say about an unknown command or flag."""
+
+import difflib
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from etcd_component.model.suggestions import closest
+
+TASKS: Final = {
+    "restore": ("restore a backup", "restore rollback"),
+    "versions": ("change etcd's version", "upgrade downgrade"),
+    "members": ("add or remove a member", "add remove rm scale join leave member promote learner"),
+    "dead-machine": ("replace a machine", "replace rejoin"),
+    "new-addresses": ("change an address", "move address"),
+    "certificates": ("renew certificates or rotate the CA", "renew rotate cert certificate ca"),
+    "revoke-access": ("revoke a client's access", "revoke"),
+    "users-and-roles": ("manage users and roles", "user role grant auth"),
+    "root-password": ("change root's password", "password passwd"),
+    "change-a-setting": ("change a setting", "config configure set edit"),
+    "adoption": ("adopt a running cluster", "adopt import"),
+}
+"""The tasks that are edits, by their page: what they do, and the words that are tried for them."""
+
+_SYNONYMS: Final = {
+    "init": "new create setup",
+    "preflight": "check validate",
+    "preview": "plan diff",
+    "up": "apply deploy update install",
+    "status": "health info list ls doctor",
+    "backup": "snapshot save",
+    "backup-verify": "verify",
+    "defrag": "defragment compact alarm",
+    "recover": "unlock cancel",
+    "destroy": "down uninstall",
+    "etcdctl": "env get put",
+    "help": "docs man manual",
+    "--version": "version -v",
+}
+"""What other tools call a command."""
+_FLAGS: Final = {"-y": "--yes", "--force": "--yes", "--format": "--json", "--host": "--node"}
+
+
+def _nearest(typed: str, known: Collection[str]) -> str | None:
+    longer = [name for name in known if typed and name.startswith(typed)]
+    similar = longer if len(longer) == 1 else difflib.get_close_matches(typed, known, 1, 0.8)
+    return closest(typed, known, typos_only=True) or next(iter(similar), None)
+
+
+def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
+    """The sentences for a command line that does not begin with a command."""
+    typed = words[0].partition("=")[0]
+    advice = {
+        word: f"Did you mean `etcd-cluster {name}`?"
+        for name in (*commands, *_SYNONYMS)
+        for word in (name, *_SYNONYMS.get(name, "").split())
+    }
+    for topic, (task, tried) in TASKS.items():
+        text = (
+            f"To {task}, edit the cluster's configuration and run `pulumi up`."
+            f" See `etcd-cluster help {topic}`."
+        )
+        advice |= dict.fromkeys(tried.split(), text)
+    # `restart` and `reboot` are no misspelt `restore`.
+    advice |= {word: f"See `etcd-cluster help {word}`." for word in ("restart", "reboot", "logs")}
+    name = typed.lower()
+    parts = (part for part in (name, *name.split("-")) if part in advice)
+    meant = name if name in advice else closest(name, commands) or _nearest(name, advice)
+    if meant := meant or next(parts, None):
+        fix = advice[meant]
+    elif later := next((word for word in words if word in commands), None):
+        fix = f"The command comes first, as in `etcd-cluster {later}`."
+    else:
+        fix = "`etcd-cluster --help` lists the commands."
+    return [f"there is no command {typed!r}.", fix]
+
+
+def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
+    """The error for words that a command does not take. A flag's value may be a password."""
+    flag = next((word.partition("=")[0] for word in extra if word.startswith("-")), None)
+    if flag is None:
+        return f"unrecognized arguments: {' '.join(extra)}."
+    problem = f"unrecognized arguments: {flag}."
+    if flag in {"-s", "--stack"} and "stack" in arguments:
+        return f"{problem} Name the stack after the command, without a flag."
+    names = [each[2:] for each in (*arguments, "--help") if each.startswith("--")]
+    typed = _FLAGS.get(flag, flag).lstrip("-").lower()
+    meant = _nearest(typed, names) or next((n for n in names if n.endswith(f"-{typed}")), None)
+    return f"{problem} Did you mean --{meant}?" if meant else problem
