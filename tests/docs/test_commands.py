@@ -11,7 +11,7 @@ from tests.docs.test_docs import PAGES, ROOT, sources
 REFERENCE = ROOT / "docs/reference/command-line.md"
 MESSAGES = sources() + "".join(file.read_text() for file in ROOT.glob("etcd_component/**/*.yml"))
 MANUAL = "".join(page.read_text() for page in PAGES if page.name != "CHANGELOG.md")
-USE = r"(?:[`(]|: |^)etcd-cluster ([a-z][^`)\"\n#&(]*)"
+USE = r"(?:[`(]|: |^)etcd-cluster ([a-z][^`)\"\n#&(|]*)"
 
 
 def test_no_text_needs_a_checkout():
