@@ -64,7 +64,8 @@ def test_what_hangs_costs_only_its_own_part_of_the_report(nodes, stack):
     }
     assert own.count("its data disk hangs") == 2
     resume = "systemctl kill -s CONT etcd.service"
-    assert resume in fix
+    assert "bring back the disk" in fix
+    assert resume in found["etcd-3", "etcd-suspended"]
     shell(nodes, THREE, resume)
     recovers(stack)
     with slow_disk(nodes, THREE, 60):
