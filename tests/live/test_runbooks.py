@@ -1,0 +1,99 @@
+"""The pages on reboots, yesterday's backup and a full disk work as they are written."""
+
+import re
+
+import pytest
+import yaml
+
+from dev.driver.run import Run
+from dev.driver.stack import CHECKOUT
+from dev.lab import node
+from dev.nodes.inspection import FIRST, shell
+from etcd_component.shared.backups.backup_names import NAME
+from tests.live.test_disk import FILL, SMALL_DISK
+from tests.node.members import eventually
+
+pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
+
+LEFTOVERS = (
+    "/var/lib/etcd-node/etcd/backup/snapshot.db",
+    "/var/lib/etcd-node/etcd/before-adoption.db.part",
+    "/var/lib/etcd-node/etcd/before-adoption.db",
+    "/var/backups/etcd/killed.db.part",
+    "/var/backups/etcd/final/etcd-1.part",
+    "/opt/etcd/versions/.new-killed/etcd.tar.gz",
+)
+
+
+def blocks(page, heading=""):
+    """The commands and edits of a page, or of one section."""
+    text = (CHECKOUT / "docs" / page).read_text()
+    if heading:
+        text = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"```(?:shell|yaml)\n(.*?)```", text, re.DOTALL)
+
+
+def in_project(stack, block, status=0):
+    own = {"PULUMI_STACK": stack.name, "PULUMI_SKIP_CONFIRMATIONS": "true"}
+    argv = ["bash", "-ec", re.sub(r"\bprod\b", stack.name, block)]
+    environment = stack.project.environment | stack.environment | own
+    with Run(argv, stack.project.program, environment, "") as run:
+        outcome = run.wait(300)
+    print(block, outcome.text[-3000:])
+    assert outcome.status == status
+    return outcome.text
+
+
+def reboot(nodes, stack):
+    check, restart, wait = blocks("operations/reboot.md")
+    eventually("it is healthy", lambda: stack.status().status == 0)
+    assert "etcd: healthy" in in_project(stack, check)
+    before = node.init(nodes.naming, FIRST)
+    shell(nodes, FIRST, restart, check=False)
+    eventually("it boots", lambda: (node.init(nodes.naming, FIRST) or before).pid != before.pid)
+    assert "3 of 3 voters healthy" in in_project(stack, wait)
+
+
+def restore_an_older_backup(stack, etcdctl):
+    show, date, edit, apply = blocks("emergencies/restore.md", "Restore yesterday's backup")
+    stack.action("backup")
+    wanted = max(match[0] for match in NAME.finditer(in_project(stack, show)))
+    etcdctl("put", "/key", "a mistake")
+    stack.action("backup")
+    assert "T160000Z" in in_project(stack, f"export TZ=EET-2; {date}")
+    stack.edit(**yaml.safe_load(NAME.sub(wanted, edit)))
+    assert wanted in in_project(stack, apply)
+
+
+def free_a_full_disk(nodes, stack):
+    status, *on_node, afterwards = blocks("emergencies/full-disk.md")
+    shell(nodes, FIRST, SMALL_DISK.replace("800M", "1500M"))
+    for file in LEFTOVERS:
+        shell(nodes, FIRST, f"mkdir -p $(dirname {file}); touch {file}")
+    fill = FILL.replace("/small/full", LEFTOVERS[2])
+    shell(nodes, FIRST, f"systemctl stop etcd\n{fill}\nsystemctl start --no-block etcd")
+    assert "free at least" in in_project(stack, status, 1).lower()
+
+    oldest = NAME.search(shell(nodes, FIRST, "ls /var/backups/etcd"))[0]
+    copy = shell(nodes, FIRST, "cd /data/etcd; ls -d member.before-restore-1-*")
+    for block in on_node:
+        named = re.sub(r"member\.before-restore-\S+", copy, NAME.sub(oldest, block))
+        print(named, shell(nodes, FIRST, f"set -e\n{named}"))
+    deleted = f"{' '.join(LEFTOVERS)} /data/etcd/{copy} /var/backups/etcd/{oldest}*"
+    assert shell(nodes, FIRST, f"ls -d {deleted}", check=False) == ""
+
+    state = "systemctl is-active etcd"
+    eventually("etcd starts", lambda: shell(nodes, FIRST, state, check=False) == "active")
+    shell(nodes, FIRST, "systemctl start etcd_backup.timer")  # SMALL_DISK has stopped it.
+    assert "etcd: healthy" in in_project(stack, afterwards)
+
+
+def test_a_key_outlasts_a_reboot_a_mistake_and_a_full_disk(nodes, backed_up, connect):
+    etcdctl = connect(backed_up)
+    etcdctl("put", "/key", "right")
+
+    reboot(nodes, backed_up)
+    restore_an_older_backup(backed_up, etcdctl)
+    free_a_full_disk(nodes, backed_up)
+
+    assert etcdctl("get", "/key", "--print-value-only") == "right"
