@@ -119,9 +119,9 @@ def _uses(disk: Path) -> Iterator[Use]:
     for instance in _instances():
         if _is_on(instance.real, disk):
             yield Use(DATA, f"{instance.data}/member", _size(files.walk(instance.real / "member")))
-            copies = instance.real.glob("member.before-*")
+            copies = instance.real.glob("member.*")
             size = sum(_size(files.walk(copy)) for copy in copies)
-            yield Use("kept copies of the data", f"{instance.data}/member.before-*", size)
+            yield Use("kept copies of the data", f"{instance.data}/member.*", size)
         if _is_on(snapshots := instance.paths.snapshots, disk):
             yield Use("snapshots", str(snapshots), _size(snapshots.glob("before-*")))
         if settings := BackupSettings.find(instance.paths):

@@ -63,14 +63,15 @@ def test_a_final_snapshot_leaves_room_for_the_member_of_another_cluster(instance
 
 
 def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, monkeypatch):
-    sparse(instance.data / "member.before-rejoin-1/snap/db", 30)
+    for label in ("attempt", "before-rejoin", "before-restore", "left", "removed"):
+        sparse(instance.data / f"member.{label}-1/snap/db", 6)
     monkeypatch.setattr(disks, "FINAL_SNAPSHOTS", Path(machine.root, "final"))
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: failed to save snapshot\n")
     full = crash.look(instance, machine.unit)
     assert full.kind == crash.MACHINE
     assert str(full).replace(str(machine.root), "") == (
         "does not run: its data disk is full: / (0 B of 1.0 GiB free; kept copies of the data in"
-        " /data/member.before-*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
+        " /data/member.*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
         " /data/member: 10 MiB); free at least 350 MiB on the disk /, but delete nothing in"
         " /data/member"
     )
