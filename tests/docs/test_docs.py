@@ -162,8 +162,7 @@ def test_inventory_lines_in_the_documentation_have_existing_parameters() -> None
     for page in [
         *pages,
         ROOT / "README.md",
-        ROOT / "docs/emergencies/cheat-sheet.md",
-        ROOT / "docs/emergencies/on-call.md",
+        *ROOT.glob("docs/emergencies/*.md"),
     ]:
         names = set(re.findall(r"\b(etcd_[a-z_]+): ", page.read_text()))
         assert names <= {*PARAMETERS, *KEYS}, page
