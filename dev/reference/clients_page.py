@@ -1,4 +1,4 @@
-"""The table of docs/clients/connect-clients.md, from the rows that previews and updates show."""
+"""The table of docs/reference/client-effects.md, from the rows that previews and updates show."""
 
 import re
 from collections.abc import Sequence

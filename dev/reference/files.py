@@ -26,7 +26,7 @@ def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     reference, pulumi = ROOT / "docs/reference/configuration.md", ROOT / "Pulumi.yaml"
     table = ROOT / "docs/reference/half-done.md"
-    clients = ROOT / "docs/clients/connect-clients.md"
+    clients = ROOT / "docs/reference/client-effects.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
