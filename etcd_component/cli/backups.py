@@ -15,7 +15,7 @@ from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, either, join, render
-from etcd_component.cli import terminal
+from etcd_component.cli import progress, terminal
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.stack import Stack, checked
@@ -24,7 +24,7 @@ from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode
 from etcd_component.model.words import join_words
-from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent import agent_file, transcript
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import Backup, listing
 from etcd_component.shared.backups.stores import StoreError, open_off_site
@@ -58,7 +58,8 @@ def show(
         for name, arguments in _targets(chosen).items()
         for voter in (chosen.voters if _on_nodes(arguments) else [None])
     ]
-    results = for_each(lambda place: _read(*place, access), places)
+    with progress.shown("Listing the backups in all targets"):
+        results = for_each(lambda place: _read(*place, access), places)
     terminal.show(*(text for _, text in results))
     return 0 if all(was_read for was_read, _ in results) else 1
 
@@ -68,7 +69,9 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
     errors = []
     for chosen in _with_backups(Stack(stack, **flags), cluster):
         try:
-            for line in _on_a_voter(chosen, ["backup"]).rstrip().split("\n"):
+            with progress.shown(f"Taking a backup of the cluster {chosen.name}"):
+                printed = _on_a_voter(chosen, ["backup"])
+            for line in transcript.for_people(printed.split("\n")):
                 terminal.verbatim(printable(line))
         except ReportedError as error:
             errors.append(str(error))
@@ -107,7 +110,8 @@ def verify(
         for name, arguments in off_site.items():
             try:
                 target = Target(name, chosen.name, open_off_site(access.from_here(arguments)), own)
-                terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
+                with progress.shown(f"Verifying the newest backup in {name}"):
+                    terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
             except (StoreError, ReportedError, OSError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
                 errors.append(f"{chosen.name}: target {name}: {error}{advice}")
@@ -150,9 +154,9 @@ def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
 
 
 def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
-    clusters = stack.clusters(
-        advice or "run `pulumi up`, or describe the cluster and its targets with --inventory FILE"
-    )
+    usual = "run `pulumi up`, or describe the cluster and its targets with --inventory FILE"
+    with progress.shown(f"Reading the stack {stack.name}"):
+        clusters = stack.clusters(advice or usual)
     require_cluster(stack.name, name, [cluster.name for cluster in clusters])
     found = [cluster for cluster in clusters if _targets(cluster) and name in {None, cluster.name}]
     if not found:

@@ -12,7 +12,7 @@ from typing import Any
 
 from etcd_component.advice.text import Text, either, render
 from etcd_component.cli import relogin, terminal
-from etcd_component.cli.project import pulumi
+from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -36,7 +36,7 @@ def removal(stack: str) -> None:
     exported = backend.export_state(stack, secrets=False)
     previous = from_export(exported)
     for line in (*_erased(previous), *leaving(previous), *_others(exported)):
-        terminal.show(line)
+        terminal.paragraphs(line)
 
 
 def _erased(previous: StackRecord) -> Iterator[str]:
@@ -70,9 +70,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
     if migration.pending(previous):
         _refuse_during_migration(stack)
-    terminal.say(
-        *_erased(previous), *leaving(previous, handed_back=hand_backs.observed(previous)), *others
-    )
+    removed = leaving(previous, handed_back=hand_backs.observed(previous))
+    terminal.paragraphs(*_erased(previous), *removed, *others, stream=sys.stderr)
     if others and not everything:
         terminal.say(
             "To keep them, delete the cluster from the program and run `pulumi up` instead."
@@ -163,11 +162,8 @@ def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
 
 
 def _confirm(question: str, flag: str) -> None:
-    if sys.stdin.isatty():
-        terminal.say(f"{question} [y/N] ", end="")
-        if sys.stdin.readline().strip().lower() in {"y", "yes"}:
-            return
-    raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
+    if not (sys.stdin.isatty() and terminal.agrees(question)):
+        raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
 
 
 def unreachable(

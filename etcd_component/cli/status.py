@@ -6,7 +6,7 @@ import shutil
 import sys
 from dataclasses import replace
 
-from etcd_component.cli import terminal
+from etcd_component.cli import progress, terminal
 from etcd_component.cli.project import selected_stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.status.fix import steps_of
@@ -18,7 +18,8 @@ _MAX_WIDTH = 118
 
 def run(stack: str, *, print_json: bool, no_ssh: bool) -> int:
     """Print a report for each cluster; return the worst exit status. Raises ReportedError."""
-    reports = status(stack, over_ssh=not no_ssh)
+    with progress.shown(f"Checking the members of the stack {stack}"):
+        reports = status(stack, over_ssh=not no_ssh)
     if any(map(steps_of, reports)) and not _is_selected(stack):
         reports = [replace(report, stack=stack) for report in reports]
     if print_json:

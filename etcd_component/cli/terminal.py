@@ -1,20 +1,84 @@
 """All output of `etcd-cluster`. What is for people is filtered, because it may quote a node."""
 
+import os
+import re
 import sys
+import textwrap
+import threading
+from typing import Final, TextIO
 
-from etcd_component.shared.io.printable import printable_message
+from etcd_component.shared.io.printable import printable, printable_message
+
+_CODE: Final = re.compile(r"`[^`]*`")
+_TO_COPY: Final = re.compile(r" --\w| && |: \{|\$\(|\betcd-(cluster|node) |\bpulumi ")
+"""Signs of a command or a line of YAML, which a line break would spoil."""
+
+
+class _Screen:
+    lock: Final = threading.RLock()
+    transient = ""
 
 
 def show(*messages: str) -> None:
     """Print messages on standard output."""
-    print(*map(printable_message, messages), sep="\n", flush=True)
+    _write("\n".join(map(printable_message, messages)) + "\n", sys.stdout)
 
 
 def say(*messages: str, end: str = "\n") -> None:
     """Print messages on standard error, because standard output may be evaluated."""
-    print(*map(printable_message, messages), sep="\n", end=end, file=sys.stderr, flush=True)
+    _write("\n".join(map(printable_message, messages)) + end, sys.stderr)
 
 
 def verbatim(document: str, *, end: str = "\n") -> None:
     """Print what a program reads, or what is filtered already, on standard output."""
-    print(document, end=end, flush=True)
+    _write(document + end, sys.stdout)
+
+
+def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
+    """Like `show`, but a terminal gets long lines broken between words."""
+    stream = stream or sys.stdout
+    lines = printable_message("\n".join(messages)).split("\n")
+    if stream.isatty():
+        lines = [wrapped(line, _width(stream)) for line in lines]
+    _write("\n".join(lines) + "\n", stream)
+
+
+def wrapped(line: str, width: int) -> str:
+    """A filtered line with a hanging indent. What the reader may copy stays in one piece."""
+    if len(line) <= width or _TO_COPY.search(_CODE.sub("", line)):
+        return line
+    indent = " " * (len(line) - len(line.lstrip()) + 2)
+    glued = _CODE.sub(lambda code: code[0].replace(" ", "\N{NO-BREAK SPACE}"), line)
+    return textwrap.fill(
+        glued, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    ).replace("\N{NO-BREAK SPACE}", " ")
+
+
+def agrees(question: str) -> bool:
+    """Ask on the terminal; anything but yes means no."""
+    # The question must be seen even if one of the two streams is redirected.
+    stream = sys.stdout if sys.stdout.isatty() else sys.stderr
+    _write(f"{printable(question)} [y/N] ", stream)
+    return sys.stdin.readline().strip().lower() in {"y", "yes"}
+
+
+def transient(line: str) -> None:
+    """Show a line on the terminal of standard error until the next output; "" erases it."""
+    with _Screen.lock:
+        line = line and printable(line).expandtabs()[: _width(sys.stderr) - 1]
+        if line != _Screen.transient:
+            print(f"\r{line:{len(_Screen.transient)}}", end="\r", file=sys.stderr, flush=True)
+            _Screen.transient = line
+
+
+def _write(text: str, stream: TextIO) -> None:
+    with _Screen.lock:
+        transient("")
+        print(text, end="", file=stream, flush=True)
+
+
+def _width(stream: TextIO) -> int:
+    try:
+        return os.get_terminal_size(stream.fileno()).columns or 80
+    except OSError:
+        return 80

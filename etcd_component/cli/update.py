@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from etcd_component.cli.project import pulumi
+from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.recover import recover
 from etcd_component.cli.terminal import say
 from etcd_component.model.errors import ReportedError
@@ -17,12 +17,12 @@ MAX_BYTES: Final = 128 * 1024
 """Of the variable in which the engine passes the configuration: Linux's `MAX_ARG_STRLEN`."""
 
 
-def preview(stack: str, options: Sequence[str] = ()) -> int:
+def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
     """Return Pulumi's exit status. Raises ReportedError."""
     _prepare(stack)
     # Pulumi would offer to create a stack that does not exist.
     backend.export_state(stack, secrets=False)
-    return pulumi("preview", stack, *options, diff=True)
+    return pulumi("preview", stack, *options, diff=diff)
 
 
 def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:

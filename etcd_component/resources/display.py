@@ -1,8 +1,11 @@
 """All messages that the program gives to Pulumi. They are filtered, as they may quote a node."""
 
+import os
+
 import pulumi
 
 from etcd_component.advice.text import in_both
+from etcd_component.model import summary_stream
 from etcd_component.shared.io.printable import printable_message
 
 
@@ -19,6 +22,15 @@ def progress(text: str) -> None:
 def warn(text: str) -> None:
     """Show a warning."""
     pulumi.warn(printable_message(text))
+
+
+def summary(text: str, *, is_warning: bool = False) -> None:
+    """Show what an update will do or has done."""
+    if os.environ.get(summary_stream.VARIABLE):
+        log = pulumi.warn if is_warning else pulumi.info
+        log(printable_message(text), stream_id=summary_stream.ID)
+    else:
+        (warn if is_warning else info)(text)
 
 
 def run_error(text: str, kind: type[pulumi.RunError] = pulumi.RunError) -> pulumi.RunError:

@@ -35,7 +35,7 @@ def report(
 
     def summarise(known: Sequence[Any]) -> None:
         if text := done(previous, cluster, known[0]):
-            display.info(render(text, cluster.terms))
+            display.summary(render(text, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:
         unfinished = [

@@ -149,7 +149,7 @@ class UpdateReview:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         if pulumi.runtime.is_dry_run():
             for change in monitor_changes(self._previous, self.configuration.monitor, clusters):
-                display.info(self._words(change))
+                display.summary(self._words(change))
 
     def _warn(self, text: str) -> None:
         display.warn(self._words(text))
@@ -290,7 +290,7 @@ class UpdateReview:
         if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
-        (display.warn if leaving else display.info)(self._words(text))
+        display.summary(self._words(text), is_warning=bool(leaving))
         for sentence in (*self._observed.details, *removals.safeguards(previous, clusters)):
             display.info(self._words(sentence))
 

@@ -14,6 +14,18 @@ from etcd_component.model.resource_types import is_foreign
 from etcd_component.state import formats
 
 NOT_INSTALLED = "`pulumi` is not on PATH; install it: https://www.pulumi.com/docs/install/"
+NO_PASSPHRASE = (
+    "this shell does not have the stack's passphrase. Fix: run"  # noqa: S105 - a message
+    " `export PULUMI_CONFIG_PASSPHRASE_FILE=FILE`, with the file that has it"
+)
+_NO_ACCESS = {
+    "passphrase must be set with": NO_PASSPHRASE,
+    "PULUMI_ACCESS_TOKEN must be set": (
+        "Pulumi is not logged in to a backend. Fix: run `pulumi login URL` with the place of the"
+        " state, such as file://~/etcd-state, or `pulumi login` for Pulumi Cloud"
+    ),
+}
+"""Our advice, by a part of Pulumi's error."""
 _SECONDS = 120
 """Limit of one command; the backend may be a remote one."""
 
@@ -25,6 +37,15 @@ class PulumiError(ReportedError):
         """`reason` is Pulumi's own error, if it has printed one."""
         super().__init__(f"cannot {action} of the stack {stack}: {reason}")
         self.reason = reason
+
+
+class NoAccessError(PulumiError):
+    """The login to the backend or the passphrase is missing."""
+
+
+def missing_access(error: str) -> str:
+    """The advice if an error of Pulumi is about a missing login or passphrase; else empty."""
+    return next((advice for part, advice in _NO_ACCESS.items() if part in error), "")
 
 
 def export_state(
@@ -113,4 +134,6 @@ def _pulumi(
         if process.returncode == 0:
             return process.stdout
         reason = process.stderr.strip().removeprefix("error: ") or "unknown error"
+    if advice := missing_access(reason):
+        raise NoAccessError(stack, action, advice)
     raise PulumiError(stack, action, reason)

@@ -1,0 +1,133 @@
+"""The changed resources of a run, and their diffs. Pure."""
+
+import difflib
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, Self
+
+from etcd_component.model import resource_names, resource_types
+
+_SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
+_SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - how Pulumi marks one
+_UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
+_UNLISTED: Final = frozenset({"same", "read", "refresh", "create-replacement"})
+_DONE: Final = {"create": "created", "update": "updated", "delete": "deleted"} | {
+    "replace": "replaced",
+    "import": "imported",
+}
+
+
+def is_ours(urn: str) -> bool:
+    """Whether a resource is part of a cluster or the monitor, and not the program's own."""
+    kind = type_of(urn)
+    if kind.startswith("pulumi:providers:"):
+        return resource_names.of_urn(urn).startswith("default")
+    is_foreign = resource_types.is_foreign({"urn": urn, "type": kind, "custom": True})
+    return not is_foreign or kind.startswith((resource_types.PACKAGE, "pulumi:pulumi:Stack"))
+
+
+def type_of(urn: str) -> str:
+    """The type of a resource; empty if there is no URN."""
+    return "".join(urn.split("::")[2:3]).rpartition("$")[2]
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One step of Pulumi, with the inputs before and after it."""
+
+    operation: str
+    urn: str
+    old: Mapping[str, Any]
+    new: Mapping[str, Any]
+    keys: Sequence[str]
+    """The inputs that differ, also secret ones."""
+
+    @classmethod
+    def of(cls, step: Mapping[str, Any]) -> Self | None:
+        """From the metadata of an event; None if the step is not worth a line."""
+        if step["op"] in _UNLISTED:
+            return None
+        old, new = ((step.get(side) or {}).get("inputs") or {} for side in ("old", "new"))
+        return cls(step["op"], step["urn"], old, new, step.get("diffs") or step.get("keys") or ())
+
+    @property
+    def name(self) -> str:
+        """The resource's own name."""
+        return resource_names.of_urn(self.urn)
+
+    def line(self, *, is_preview: bool) -> str:
+        """Such as `to replace: aws:ec2/instance:Instance node-1 (ami)`."""
+        keys = f" ({', '.join(self.keys)})" if self.keys else ""
+        verb = _verb(self.operation, is_preview=is_preview)
+        return f"{verb}: {type_of(self.urn)} {self.name}{keys}"
+
+
+def without_repeats(changes: Sequence[Change]) -> list[Change]:
+    """Leave out the deletions that are part of a listed replacement."""
+    replaced = {("delete-replaced", each.urn) for each in changes if each.operation == "replace"}
+    return [each for each in changes if (each.operation, each.urn) not in replaced]
+
+
+def counted(counts: Mapping[str, int], *, is_preview: bool) -> str:
+    """Pulumi's numbers of resources by operation, as a sentence."""
+    ordered = sorted(counts, key=lambda operation: operation == "same")
+    parts = [f"{counts[each]} {_verb(each, is_preview=is_preview)}" for each in ordered]
+    return f"Resources: {', '.join(parts) or 'none'}."
+
+
+def _verb(operation: str, *, is_preview: bool) -> str:
+    if operation == "same":
+        return "unchanged"
+    return f"to {operation}" if is_preview else _DONE.get(operation, operation)
+
+
+def own_resources(changes: Sequence[Change], *, is_preview: bool) -> Iterator[str]:
+    """The names of our resources, in one line for each operation."""
+    names: dict[str, list[str]] = {}
+    for change in changes:
+        if is_ours(change.urn):
+            names.setdefault(change.operation, []).append(change.name)
+    for operation, found in names.items():
+        yield f"{_verb(operation, is_preview=is_preview)}: {', '.join(sorted(found))}"
+
+
+def diffs(changes: Sequence[Change]) -> Iterator[str]:
+    """Each changed passage once, below the names of all resources that have it."""
+    owners: dict[str, list[str]] = {}
+    for change in sorted(changes, key=lambda each: each.name):
+        for passage in _passages(change):
+            owners.setdefault(passage, []).append(change.name)
+    passages: dict[str, list[str]] = {}
+    for passage, names in owners.items():
+        passages.setdefault(", ".join(dict.fromkeys(names)), []).append(passage)
+    for heading, found in passages.items():
+        yield "\n".join([f"{heading}:", *found])
+
+
+def _passages(change: Change) -> Iterator[str]:
+    if not is_ours(change.urn):
+        old, new = [*_lines(change.old)], [*_lines(change.new)]
+    elif change.old and change.new:
+        # Standard input has the files for the node. The other inputs only steer the step.
+        old, new = ([*_lines(each.get("stdin", ""))] for each in (change.old, change.new))
+    else:
+        return
+    for kind, start, end, new_start, new_end in difflib.SequenceMatcher(a=old, b=new).get_opcodes():
+        if kind != "equal":
+            removed = [f"  - {line}" for line in old[start:end]]
+            yield "\n".join(removed + [f"  + {line}" for line in new[new_start:new_end]])
+
+
+def _lines(value: object, path: str = "") -> Iterator[str]:
+    """A value as lines, each with the path to its part."""
+    if isinstance(value, dict) and value.get(_SIGNATURE) == _SECRET:
+        value = "[secret]"
+    if isinstance(value, dict | list):
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            if key != _SIGNATURE and not str(key).startswith("__"):
+                yield from _lines(item, f"{path}.{key}" if path else str(key))
+        return
+    text = value if isinstance(value, str) else json.dumps(value)
+    for line in text.replace(_UNKNOWN, "[unknown]").splitlines():
+        yield f"{path}: {line}" if path else line

@@ -1,0 +1,89 @@
+"""The process of a `pulumi` command that must not be cut short."""
+
+import os
+import signal
+import subprocess
+import threading
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+
+from etcd_component.model import summary_stream
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+Reader = Callable[[str], None]
+
+
+@dataclass(frozen=True, slots=True)
+class Ending:
+    """How Pulumi has ended. It may succeed although it was interrupted."""
+
+    status: int
+    was_interrupted: bool = False
+
+
+def in_terminal(words: Sequence[str]) -> Ending:
+    """Run `pulumi` with its own display and questions. Raises ReportedError."""
+    return _wait(_start(words, None), ())
+
+
+def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) -> Ending:
+    """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.
+
+    The events come through a pipe and reach no file. Pulumi replaces the secrets in them.
+    """
+    words = [*words, "--json", "--color", "never", "--non-interactive"]
+    variables = {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true", summary_stream.VARIABLE: "1"}
+    with _start(words, subprocess.PIPE, **variables) as process:
+        pairs = (process.stdout, read_event), (process.stderr, read_error)
+        readers = [threading.Thread(target=_read, args=pair) for pair in pairs]
+        for reader in readers:
+            reader.start()
+        return _wait(process, readers)
+
+
+def _start(words: Sequence[str], output: int | None, **variables: str) -> subprocess.Popen[str]:
+    # Otherwise Pulumi's Python connects to its own engine through an HTTP proxy.
+    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
+    variables["no_proxy"] = direct if direct == "*" else f"{direct},127.0.0.1"
+    try:
+        return subprocess.Popen(
+            ["pulumi", *words],
+            env=os.environ | variables,
+            stdout=output,
+            stderr=output,
+            encoding="utf-8",
+            errors="replace",
+        )
+    except FileNotFoundError:
+        raise ReportedError(backend.NOT_INSTALLED) from None
+
+
+def _read(lines: Iterable[str], read: Reader) -> None:
+    """Read to the end, even after an error: a full pipe would halt the update."""
+    failure = None
+    for line in lines:
+        try:
+            read(line.rstrip("\n"))
+        except OSError:
+            continue  # The terminal is gone, or the reader of our output, such as `head`.
+        except Exception as error:  # noqa: BLE001 - raised below
+            failure = failure or error
+    if failure:
+        raise failure
+
+
+def _wait(process: subprocess.Popen[str], readers: Sequence[threading.Thread]) -> Ending:
+    was_interrupted = False
+    while True:
+        try:
+            status = process.wait()
+            for reader in readers:
+                reader.join()
+        except KeyboardInterrupt:
+            pass  # The terminal sends Ctrl-C to Pulumi, too, which then ends its steps in order.
+        except SystemExit:
+            process.send_signal(signal.SIGINT)
+        else:
+            return Ending(status, was_interrupted)
+        was_interrupted = True

@@ -1,0 +1,108 @@
+"""The course of `preview`, `up` and `destroy`: passphrase, preview, confirmation and change."""
+
+import contextlib
+import os
+import sys
+from collections.abc import Sequence
+from typing import Final
+
+from etcd_component.cli import progress, terminal
+from etcd_component.cli.engine import process
+from etcd_component.cli.engine.report import Report
+from etcd_component.cli.setup import dialog, passphrase
+from etcd_component.model.errors import ReportedError
+from etcd_component.model.pulumi_command_line import PulumiCommandLine
+from etcd_component.state import backend
+
+_SHARED: Final = frozenset(
+    {"config", "config-file", "config-path", "message", "parallel", "r", "refresh", "replace"}
+    | {"exclude", "exclude-dependents", "target", "target-dependents", "target-replace"}
+    | {"color", "suppress-outputs", "suppress-permalink", "suppress-progress"}
+)
+_NEUTRAL: Final = {
+    "preview": _SHARED | {"expect-no-changes", "save-plan"},
+    "up": _SHARED | {"continue-on-error"},
+    "destroy": _SHARED | {"continue-on-error"},
+}
+"""Pulumi's options that ask for no other output and no other question."""
+_PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
+_ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
+
+
+def pulumi(command: str, stack: str, *options: str, **flags: bool) -> int:
+    """Run a command with `yes`, `skip_preview` or `diff`; return Pulumi's exit status.
+
+    Pulumi keeps its own display if an option may concern it, or if it has a question that only it
+    can ask. Raises ReportedError.
+    """
+    names = {name for name, _ in PulumiCommandLine.parse(["pulumi", *options], os.environ).flags}
+    with contextlib.ExitStack() as context:
+        if names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
+            return _reported(command, stack, options, **flags)
+    flags["diff"] = flags.get("diff") or command == "preview"
+    chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
+    return process.in_terminal([command, "--stack", stack, *chosen, *options]).status
+
+
+def _is_interactive() -> bool:
+    return sys.stdin.isatty() and sys.stdout.isatty()
+
+
+def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
+    """Ask for the passphrase, as Pulumi cannot while it prints events.
+
+    False if it has other questions: for a login, a new stack or a new passphrase.
+    """
+    if not _is_interactive():
+        return True
+    try:
+        deployment = backend.export_state(stack, secrets=False, any_format=True)["deployment"]
+    except ReportedError:
+        return False
+    if passphrase.is_in_shell():
+        return True
+    provider = (deployment.get("secrets_providers") or {}).get("type")
+    if provider == "passphrase" and dialog.has_person():
+        try:
+            context.enter_context(passphrase.provided(stack, None, is_new=False))
+        except EOFError:
+            raise ReportedError(backend.NO_PASSPHRASE) from None
+        return True
+    return provider not in (None, "passphrase")
+
+
+def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -> int:
+    warned: set[str] = set()
+
+    def run(*words: str, is_preview: bool) -> process.Ending:
+        activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
+        with progress.shown(activity, in_logs=True) as waiting:
+            report = Report(waiting, warned, is_preview=is_preview)
+            ending = process.with_events(
+                [*words, "--stack", stack], report.read_event, report.read_error
+            )
+        with contextlib.suppress(BrokenPipeError):
+            with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
+            report.conclude(ending.status, with_diff=with_diff)
+        return ending
+
+    if command == "preview":
+        return run(command, *options, is_preview=True).status
+    if not flags.get("skip_preview"):
+        skips = os.environ.get("PULUMI_SKIP_CONFIRMATIONS", "").lower() in {"1", "true"}
+        is_confirmed = flags.get("yes") or skips
+        if not (is_confirmed or _is_interactive()):
+            # Pulumi refuses this, with an exit status that depends on its version.
+            return run(command, *options, is_preview=False).status
+        shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
+        ending = run(*_PREVIEWS[command], *shared, is_preview=True)
+        if ending.status:
+            return ending.status
+        terminal.show("")
+        question = f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
+        if ending.was_interrupted or not (is_confirmed or terminal.agrees(question)):
+            raise ReportedError("cancelled; no changes were made")
+    status = run(command, *options, "--yes", "--skip-preview", is_preview=False).status
+    if command == "destroy" and status == 0:
+        terminal.paragraphs(f"The stack {stack} is empty now. Its configuration stays.")
+    return status

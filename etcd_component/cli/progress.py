@@ -1,0 +1,60 @@
+"""A line on standard error that says what a command is waiting for."""
+
+import contextlib
+import os
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.cli import terminal
+
+_TERMINAL_SECONDS: Final = 0.25
+_LOG_SECONDS: Final = 30.0
+
+
+class Progress:
+    """What a command is doing."""
+
+    def __init__(self, activity: str) -> None:
+        """`activity` is shown while there is no detail."""
+        self._activity, self._detail, self._began = activity, "", time.monotonic()
+
+    def tell(self, detail: str) -> None:
+        """Show this instead of the activity; an empty text shows the activity again."""
+        self._detail = detail
+
+    @property
+    def line(self) -> str:
+        """The seconds so far, and the text."""
+        return f"[{time.monotonic() - self._began:.0f} s] {self._detail or self._activity}"
+
+
+@contextlib.contextmanager
+def shown(activity: str, *, in_logs: bool = False) -> Iterator[Progress]:
+    """Keep one line up to date on a terminal, and erase it at the end.
+
+    Elsewhere a line is printed twice a minute, and only with `in_logs`: scripts and cron take
+    output on standard error for a failure.
+    """
+    progress, ended = Progress(activity), threading.Event()
+    is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+
+    def repeat() -> None:
+        with contextlib.suppress(OSError):
+            if is_terminal:
+                terminal.transient(progress.line)
+                while not ended.wait(_TERMINAL_SECONDS):
+                    terminal.transient(progress.line)
+                terminal.transient("")
+            while in_logs and not ended.wait(_LOG_SECONDS):
+                terminal.say(progress.line)
+
+    thread = threading.Thread(target=repeat, daemon=True)
+    thread.start()
+    try:
+        yield progress
+    finally:
+        ended.set()
+        thread.join()

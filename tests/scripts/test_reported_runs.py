@@ -1,0 +1,66 @@
+"""What `preview`, `up` and `destroy` print and ask, with the real engine."""
+
+import contextlib
+import os
+import pty
+import subprocess
+import sys
+
+from tests.scripts.conftest import ROOT
+
+PROGRAM = """\
+import os, pulumi
+from etcd_component.resources import display
+display.summary("The paragraph.")
+pulumi.warn("take care")
+print("printed")
+if os.path.exists("refuse"):
+    raise pulumi.RunError("not like this")
+pulumi.Stash("own", input={"size": 1, "key": pulumi.Output.secret("hush-hush")})
+pulumi.export("answer", 42)
+"""
+
+
+def typed(project, line, answers=None):
+    """The status and the lines that stay on a terminal; the shell has no passphrase if asked."""
+    answers = dict(answers or {})
+    environment = project.backend.environment | {"PULUMI_STACK": "three", "TERM": "xterm"}
+    environment["PYTHONPATH"] += f":{ROOT}"
+    environment.pop("PULUMI_CONFIG_PASSPHRASE_FILE", None)
+    if "Passphrase" in answers:
+        del environment["PULUMI_CONFIG_PASSPHRASE"]
+    ours, theirs = pty.openpty()
+    words = ["setsid", "-wc", sys.executable, "-m", "etcd_component", *line.split()]
+    streams = dict.fromkeys(("stdin", "stdout", "stderr"), theirs)
+    text = ""
+    with subprocess.Popen(words, cwd=project.directory, env=environment, **streams) as process:
+        os.close(theirs)
+        with contextlib.suppress(OSError), os.fdopen(ours, "r+b", buffering=0) as screen:
+            while part := screen.read(4096):
+                text += part.decode()
+                for question in [each for each in answers if each in text]:
+                    screen.write(answers.pop(question).encode())
+    return process.returncode, "\n".join(each.split("\r")[-1] for each in text.split("\r\n"))
+
+
+def test_a_stack_is_created_refused_and_destroyed_on_a_terminal(project):
+    (project.directory / "__main__.py").write_text(PROGRAM)
+    status, text = typed(project, "up --diff", {"Passphrase": "for a test\n", "[y/N]": "y\n"})
+    assert status == 0, text
+    assert "The paragraph.\n\nUpdate the stack three? [y/N]" in text
+    assert text.endswith("The paragraph.\n")
+    assert "printed" in text
+    for once in ("take care", "+ input.size: 1", "[secret]", "created: pulumi:index:Stash own"):
+        assert text.count(once) == 1, text
+    for hidden in ("hush-hush", "for a test", "answer"):
+        assert hidden not in text
+
+    (project.directory / "refuse").touch()
+    status, text = typed(project, "up --yes")
+    assert status != 0
+    assert text.endswith("\nerror: not like this\n")
+
+    status, text = typed(project, "destroy --all", {"[y/N]": "y\n"})
+    assert status == 0, text
+    assert "to delete: pulumi:index:Stash own" in text.partition("[y/N]")[0]
+    assert not project.state()["deployment"].get("resources")

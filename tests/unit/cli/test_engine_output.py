@@ -1,0 +1,186 @@
+"""What a person sees of Pulumi's events, and when an update may begin."""
+
+import json
+import subprocess
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.cli import backups, progress, terminal
+from etcd_component.cli.engine import process, run
+from etcd_component.cli.engine.process import Ending
+from etcd_component.cli.engine.report import Report
+from etcd_component.model import resource_types, summary_stream
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+STEP = f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}${resource_types.COMMAND}::"
+MACHINE = "urn:pulumi:prod::etcd::cloud:index:Machine::vm"
+CRASH = "an unhandled error occurred: Program exited with non-zero exit code: 1"
+AGENT = ["etcd-1: stored", 'result v1: {"run": "1"}', "etcd-1: stored [etcd-node backup done]"]
+
+
+def said(message, severity="info", **fields):
+    return {"diagnosticEvent": {"message": f"{message}\n", "severity": severity, **fields}}
+
+
+def step(urn, op="update", old=None, new=None, event="resourcePreEvent"):
+    sides = {"old": {"inputs": old}, "new": {"inputs": new}}
+    return {event: {"metadata": {"op": op, "urn": urn, **sides}}}
+
+
+@pytest.fixture
+def printed(capsys):
+    def of(*events, status=0, is_preview=True, diff=False):
+        report = Report(progress.Progress(""), set(), is_preview=is_preview)
+        for event in events:
+            report.read_event(event if isinstance(event, str) else json.dumps(event))
+        report.conclude(status, with_diff=diff)
+        return capsys.readouterr().out
+
+    return of
+
+
+def test_the_paragraph_is_last_even_as_a_warning(printed):
+    paragraph = said("etcd-3 leaves", "warning", streamID=summary_stream.ID)
+    text = printed(paragraph, said("drift", "warning"), said("a detail"))
+    assert text.endswith("warning: drift\na detail\n\nwarning: etcd-3 leaves\n")
+
+
+def test_a_diff_is_shown_once_and_on_request(printed):
+    steps = [
+        step(f"{STEP}{name}", old={"stdin": f"{name}\nq: 1"}, new={"stdin": f"{name}\nq: 2"})
+        for name in "ab"
+    ]
+    assert "q:" not in printed(*steps)
+    assert printed(*steps, diff=True).startswith("a, b:\n  - q: 1\n  + q: 2\n\nto update: a, b\n")
+
+
+def test_other_resources_are_always_listed(printed):
+    steps = [step(MACHINE, op) for op in ("create-replacement", "replace", "delete-replaced")]
+    assert printed(*steps).startswith("to replace: cloud:index:Machine vm\nResources")
+    assert "Machine vm" in printed(steps[-1])
+
+
+def test_a_step_prints_its_sentence_once(printed):
+    urn = f"{STEP}etcd-1-backup"
+    lines = [said(line, urn=urn, ephemeral=True) for line in AGENT]
+    text = printed(*lines, step(urn, event="resOutputsEvent"), is_preview=False)
+    assert text.startswith("etcd-1: stored\n\nResources")
+
+
+@pytest.mark.parametrize(
+    ("cause", "shown"), [("Process exited with status 1", ""), ("wait: no exit", " wait: no exit")]
+)
+def test_the_error_of_a_node_has_no_command_line(printed, cause, shown):
+    urn = f"{STEP}etcd-1-rollout"
+    error = said(f'{cause}: running "etcd-node \\"a\\": b":\nno quorum', "error", urn=urn)
+    events = said("no quorum", urn=urn, ephemeral=True), error, said("update failed", "error")
+    assert printed(*events, status=1) == f"error: etcd-1-rollout failed:{shown}\n  no quorum\n"
+
+
+def test_a_refusal_ends_with_its_own_sentence(printed):
+    assert printed(said("no", "error"), said(CRASH, "error"), status=1) == "error: no\n"
+
+
+@pytest.mark.parametrize(
+    ("event", "text"),
+    [
+        (said(CRASH, "error"), CRASH),
+        (said("no quota", "error", urn=MACHINE), "error: vm: no quota"),
+        (said("Traceback", "info#err"), "Traceback"),
+        (said("cut off", urn=f"{STEP}a", ephemeral=True), "a: cut off"),
+        ({"stdoutEvent": {"message": "^C received"}}, "^C received"),
+        ({"policyEvent": {"policyName": "tags", "message": "none"}}, "policy tags: none"),
+        ("not an event", "not an event"),
+        ({"cancelEvent": {}}, "pulumi has ended with status 9"),
+    ],
+)
+def test_nothing_else_is_swallowed(printed, event, text):
+    assert text in printed(event, status=9)
+
+
+@pytest.fixture
+def engine(monkeypatch):
+    engine = SimpleNamespace(calls=[], ending=Ending(0), agrees=True)
+
+    def start(words, *_):
+        engine.calls.append(" ".join(words).replace(" --stack prod", ""))
+        return engine.ending
+
+    monkeypatch.setattr(process, "with_events", start)
+    monkeypatch.setattr(process, "in_terminal", lambda words: start(["plain", *words]))
+    monkeypatch.setattr(run, "_is_interactive", lambda: True)
+    monkeypatch.setattr(terminal, "agrees", lambda _: engine.agrees)
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: {"deployment": {}})
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "")
+    return engine
+
+
+def test_the_preview_gets_the_options_of_the_update(engine):
+    assert run.pulumi("up", "prod", "-t", "a", "--continue-on-error") == 0
+    assert engine.calls == ["preview -t a", "up -t a --continue-on-error --yes --skip-preview"]
+
+
+@pytest.mark.parametrize("command", ["up", "destroy"])
+def test_nothing_changes_unless_the_preview_is_complete_and_confirmed(engine, command, monkeypatch):
+    engine.agrees = False
+    with pytest.raises(ReportedError, match="no changes"):
+        run.pulumi(command, "prod")
+    engine.ending = Ending(0, was_interrupted=True)
+    with pytest.raises(ReportedError, match="no changes"):
+        run.pulumi(command, "prod", yes=True)
+    engine.ending = Ending(7)
+    assert run.pulumi(command, "prod", yes=True) == 7
+    monkeypatch.setattr(run, "_is_interactive", lambda: False)
+    engine.agrees, engine.ending = True, Ending(0)
+    run.pulumi(command, "prod")
+    assert not any("--yes" in call for call in engine.calls)
+
+
+@pytest.mark.parametrize("option", ["--json", "-j", "--diff", "--strict", "--show-secrets"])
+def test_other_options_keep_the_display_of_pulumi(engine, option):
+    run.pulumi("up", "prod", option, yes=True)
+    assert engine.calls == [f"plain up --yes {option}"]
+
+
+def test_events_are_read_to_the_end_after_our_output_was_closed():
+    def closed(_):
+        raise BrokenPipeError
+
+    lines = iter("abc")
+    process._read(lines, closed)
+    assert not [*lines]
+
+
+def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(monkeypatch, capsys):
+    monkeypatch.setattr(backups, "_with_backups", lambda *_: [SimpleNamespace(name="etcd")])
+    monkeypatch.setattr(backups, "_on_a_voter", lambda *_: "\n".join(AGENT))
+    backups.take("prod", None)
+    assert capsys.readouterr() == ("etcd-1: stored\n", "")
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setenv("TERM", "xterm")
+    backups.take("prod", None)
+    shown = capsys.readouterr().err
+    assert "Taking a backup" in shown
+    assert shown.split("\r")[-2].isspace()
+
+
+def test_wrapping_keeps_commands_whole():
+    assert terminal.wrapped("then run `pulumi up` now", 18) == "then run\n  `pulumi up` now"
+    assert "\n" not in terminal.wrapped("  etcd-node uninstall --cluster etcd", 18)
+
+
+@pytest.mark.parametrize(
+    ("error", "advice"),
+    [
+        ("PULUMI_ACCESS_TOKEN must be set for login", "pulumi login"),
+        ("secrets manager: passphrase must be set with X", "export PULUMI_CONFIG_PASSPHRASE_FILE"),
+    ],
+)
+def test_a_missing_login_or_passphrase_is_named(monkeypatch, error, advice):
+    failed = subprocess.CompletedProcess([], 1, "", f"error: {error}")
+    monkeypatch.setattr(subprocess, "run", lambda *_, **__: failed)
+    with pytest.raises(backend.NoAccessError, match=advice):
+        backend.export_state("prod")
