@@ -98,6 +98,8 @@ def _step(fields: Mapping[str, Any]) -> Step:
 
 def errors_of(text: str) -> str:
     """What a failed command says about its failure, in one line and without its warnings."""
+    if "Diagnostics:" not in text:  # `etcd-cluster` prints its errors after an empty line.
+        text = text[max(text.find("\n\nerror: "), 0) :]
     return " ".join(_WARNING.sub("", text.rpartition("Diagnostics:")[2]).split())
 
 

@@ -31,7 +31,6 @@ from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.io.printable import printable
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -71,8 +70,7 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
         try:
             with progress.shown(f"Taking a backup of the cluster {chosen.name}"):
                 printed = _on_a_voter(chosen, ["backup"])
-            for line in transcript.for_people(printed.split("\n")):
-                terminal.verbatim(printable(line))
+            terminal.paragraphs(*transcript.for_people(printed.split("\n")))
         except ReportedError as error:
             errors.append(str(error))
     if errors:

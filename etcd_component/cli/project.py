@@ -1,9 +1,6 @@
-"""The Pulumi project of the current directory, and `pulumi` in the user's terminal."""
+"""The Pulumi project of the current directory."""
 
-import contextlib
 import os
-import signal
-import subprocess
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -49,6 +46,8 @@ def selected_stack() -> str:
     try:
         return os.environ.get("PULUMI_STACK") or backend.selected_stack()
     except backend.PulumiError as error:
+        if isinstance(error, backend.NoAccessError) and file():
+            raise ReportedError(error.reason) from None
         reason = error.reason if file() else "there is no Pulumi project here"
         fix = "Name a stack after the command; `pulumi stack ls --all` lists them"
         raise ReportedError(f"{reason}. {fix}") from None
@@ -59,23 +58,3 @@ def require_cluster(stack: str, name: str | None, names: Collection[str]) -> Non
     if name is not None and name not in names:
         known = ", ".join(names)
         raise ReportedError(f"the stack {stack} has no cluster {name}; its clusters are: {known}")
-
-
-def pulumi(command: str, stack: str, *options: str, **flags: bool) -> int:
-    """Run `pulumi` with the flags that are true; return its exit status. Raises ReportedError."""
-    chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
-    # Otherwise Pulumi's Python connects to its own engine through an HTTP proxy.
-    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
-    environment = os.environ | {"no_proxy": direct if direct == "*" else f"{direct},127.0.0.1"}
-    try:
-        words = ["pulumi", command, "--stack", stack, *chosen, *options]
-        process = subprocess.Popen(words, env=environment)
-    except FileNotFoundError:
-        raise ReportedError(backend.NOT_INSTALLED) from None
-    while True:
-        # The terminal sends Ctrl-C to Pulumi, too, which then ends its steps in order.
-        with contextlib.suppress(KeyboardInterrupt):
-            try:
-                return process.wait()
-            except SystemExit:
-                process.send_signal(signal.SIGINT)

@@ -5,7 +5,7 @@ import os
 import pulumi
 
 from etcd_component.advice.text import in_both
-from etcd_component.model import summary_stream
+from etcd_component.model import summary_mark
 from etcd_component.shared.io.printable import printable_message
 
 
@@ -26,11 +26,8 @@ def warn(text: str) -> None:
 
 def summary(text: str, *, is_warning: bool = False) -> None:
     """Show what an update will do or has done."""
-    if os.environ.get(summary_stream.VARIABLE):
-        log = pulumi.warn if is_warning else pulumi.info
-        log(printable_message(text), stream_id=summary_stream.ID)
-    else:
-        (warn if is_warning else info)(text)
+    is_marked = os.environ.get(summary_mark.VARIABLE)
+    (warn if is_warning else info)(summary_mark.MARK + text if is_marked else text)
 
 
 def run_error(text: str, kind: type[pulumi.RunError] = pulumi.RunError) -> pulumi.RunError:

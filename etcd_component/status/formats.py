@@ -67,7 +67,9 @@ def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str
     for backup in report.backups:
         times = (backup.taken, backup.verified)
         taken, verified = (utc(time) if time else "none" for time in times)
-        yield f"newest backup in {backup.target}: {taken}, newest verified one: {verified}"
+        parts = f"newest backup in {backup.target}: {taken},", f"newest verified one: {verified}"
+        line = " ".join(parts)
+        yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
     if newest := defrag.newest(report.rows):
         name, timer = newest
         last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"

@@ -117,7 +117,7 @@ def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, no
     assert user("etcd-cluster --version").split()[1] in user("cat requirements.txt")
     assert "--node ADDRESS" in user("etcd-cluster preflight", 3)
     user(f"etcd-cluster preflight --node {nodes.address(0)}")
-    assert "etcd-1-member" in user("etcd-cluster preview")
+    assert "etcd-1-member" in user("etcd-cluster preview --diff")
     program = user.directory / "__main__.py"
     program.write_text(program.read_text().partition("cluster = ")[0] + OWN_PROGRAM)
     user(UP)

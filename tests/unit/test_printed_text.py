@@ -171,7 +171,7 @@ def test_nothing_prints_past_the_filter(having):
         "ssh/host_keys.py",
     }
     assert having(r"\.verbatim\(") == {
-        f"cli/{name}.py" for name in ("backups", "etcdctl", "inspect", "outputs", "status")
+        f"cli/{name}.py" for name in ("etcdctl", "inspect", "outputs", "status")
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {"resources/display.py"}
 

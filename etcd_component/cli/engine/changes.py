@@ -7,12 +7,14 @@ from dataclasses import dataclass
 from typing import Any, Final, Self
 
 from etcd_component.model import resource_names, resource_types
+from etcd_component.state.values import is_secret
 
-_SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
-_SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - how Pulumi marks one
 _UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _UNLISTED: Final = frozenset({"same", "read", "refresh", "create-replacement"})
-_DONE: Final = {"create": "created", "update": "updated", "delete": "deleted"} | {
+_DONE: Final = {
+    "create": "created",
+    "update": "updated",
+    "delete": "deleted",
     "replace": "replaced",
     "import": "imported",
 }
@@ -121,11 +123,11 @@ def _passages(change: Change) -> Iterator[str]:
 
 def _lines(value: object, path: str = "") -> Iterator[str]:
     """A value as lines, each with the path to its part."""
-    if isinstance(value, dict) and value.get(_SIGNATURE) == _SECRET:
+    if is_secret(value):
         value = "[secret]"
     if isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
-            if key != _SIGNATURE and not str(key).startswith("__"):
+            if not str(key).startswith("__"):
                 yield from _lines(item, f"{path}.{key}" if path else str(key))
         return
     text = value if isinstance(value, str) else json.dumps(value)

@@ -12,13 +12,13 @@ from etcd_component.cli import terminal
 from etcd_component.cli.engine import changes
 from etcd_component.cli.engine.changes import Change
 from etcd_component.cli.progress import Progress
-from etcd_component.model import resource_names, resource_types, summary_stream
+from etcd_component.model import resource_names, resource_types, summary_mark
 from etcd_component.remote_agent.transcript import for_people
 from etcd_component.state import backend
 
 _CONSEQUENCE: Final = re.compile(
     r"(error: )?((preview|update|destroy) failed"
-    r"|an unhandled error occurred: Program exited with non-zero exit code: 1)"
+    r"|an unhandled error occurred: [Pp]rogram exited with non-zero exit code: 1)"
 )
 """What Pulumi adds to another error."""
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
@@ -130,7 +130,8 @@ class Report:
             text = f"{_name(urn)}: {text}"
         if severity == "error":
             self._errors.append(f"error: {text}")
-        elif event.get("streamID") == summary_stream.ID:
+        elif text.startswith(summary_mark.MARK):
+            text = text.removeprefix(summary_mark.MARK)
             self._summaries.append(f"warning: {text}" if severity == "warning" else text)
         elif severity == "warning":
             self._warn(f"warning: {text}")
@@ -181,8 +182,9 @@ def _name(urn: str) -> str:
 
 def _of_step(urn: str, line: str) -> str:
     """A line of a node, after the step's name unless it begins with that of the member."""
-    name = _name(urn)
-    return line if name.startswith(f"{line.partition(': ')[0]}-") else f"{name}: {line}"
+    name, first = _name(urn), line.partition(" ")[0].removesuffix(":")
+    is_member = first[-1:].isdigit() and name.startswith(f"{first}-")
+    return line if is_member else f"{name}: {line}"
 
 
 def _failed_step(urn: str, cause: str, output: str) -> str:

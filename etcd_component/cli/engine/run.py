@@ -25,6 +25,10 @@ _NEUTRAL: Final = {
     "destroy": _SHARED | {"continue-on-error"},
 }
 """Pulumi's options that ask for no other output and no other question."""
+_AS_VARIABLES: Final = frozenset(
+    {"debug", "diff", "json", "output", "preview-only", "skip-preview", "strict", "yes"}
+)
+"""The variables `PULUMI_OPTION_*` that do. A shell may have others, for any command of Pulumi."""
 _PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
 _ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
 
@@ -35,7 +39,8 @@ def pulumi(command: str, stack: str, *options: str, **flags: bool) -> int:
     Pulumi keeps its own display if an option may concern it, or if it has a question that only it
     can ask. Raises ReportedError.
     """
-    names = {name for name, _ in PulumiCommandLine.parse(["pulumi", *options], os.environ).flags}
+    names = {name for name, _ in PulumiCommandLine.parse(["pulumi", *options], {}).flags}
+    names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
     with contextlib.ExitStack() as context:
         if names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
             return _reported(command, stack, options, **flags)
@@ -81,7 +86,7 @@ def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -
             ending = process.with_events(
                 [*words, "--stack", stack], report.read_event, report.read_error
             )
-        with contextlib.suppress(BrokenPipeError):
+        with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
             report.conclude(ending.status, with_diff=with_diff)
         return ending
@@ -102,7 +107,9 @@ def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -
         question = f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
         if ending.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
-    status = run(command, *options, "--yes", "--skip-preview", is_preview=False).status
-    if command == "destroy" and status == 0:
-        terminal.paragraphs(f"The stack {stack} is empty now. Its configuration stays.")
-    return status
+    ending = run(command, *options, "--yes", "--skip-preview", is_preview=False)
+    if ending.status and ending.was_interrupted:
+        terminal.say("", "It was interrupted. To finish it, run the same command again.")
+    elif command == "destroy" and ending.status == 0:
+        terminal.paragraphs(f"Done. The stack {stack} and its configuration stay.")
+    return ending.status

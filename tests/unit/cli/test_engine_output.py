@@ -11,7 +11,7 @@ from etcd_component.cli import backups, progress, terminal
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import Ending
 from etcd_component.cli.engine.report import Report
-from etcd_component.model import resource_types, summary_stream
+from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -43,7 +43,7 @@ def printed(capsys):
 
 
 def test_the_paragraph_is_last_even_as_a_warning(printed):
-    paragraph = said("etcd-3 leaves", "warning", streamID=summary_stream.ID)
+    paragraph = said(f"{summary_mark.MARK}etcd-3 leaves", "warning")
     text = printed(paragraph, said("drift", "warning"), said("a detail"))
     assert text.endswith("warning: drift\na detail\n\nwarning: etcd-3 leaves\n")
 
@@ -115,6 +115,7 @@ def engine(monkeypatch):
     monkeypatch.setattr(terminal, "agrees", lambda _: engine.agrees)
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: {"deployment": {}})
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "")
+    monkeypatch.setenv("PULUMI_OPTION_PRESERVE_CONFIG", "true")
     return engine
 
 
