@@ -54,7 +54,8 @@ def _parameter(parameter: Parameter, indent: int) -> str:
     """The default as a line that applies; without a fixed one, an example as a comment."""
     if parameter.name == "etcd_seq":
         return _line(f"{' ' * indent}etcd_seq: 3", parameter)
-    applies = parameter.default not in (None, {}, [])
+    # With the default installation, any etcd_arch is without effect and gets a warning.
+    applies = parameter.default not in (None, {}, []) and parameter.name != "etcd_arch"
     mark = "" if applies else "# "
     value = parameter.default if applies else parameter.example
     scope = ["also for one host"] if parameter.level is Level.EITHER else []

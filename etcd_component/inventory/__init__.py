@@ -20,6 +20,7 @@ from etcd_component.inventory.checks import (
     backup_directories,
     cross_checks,
     data_directories,
+    former_settings,
     metrics_addresses,
     misread_values,
     no_effect,
@@ -228,6 +229,7 @@ def validate(
         metrics_addresses.check(clusters, diagnostics)
         no_effect.check(clusters, diagnostics)
         misread_values.check(clusters, diagnostics)
+        former_settings.check(clusters, diagnostics)
         for cluster in clusters:
             for advice in cross_checks.advice(cluster):
                 diagnostics.warn(Text("cluster {name}: {advice}", name=cluster.name, advice=advice))

@@ -96,6 +96,8 @@ class TreeReader:
         if outer == "map" and isinstance(value, Mapping):
             keys = self._with_value(value, place)
             return {key: self._entries(shape, inner, value[key], f"{place}.{key}") for key in keys}
+        if outer == "list" and isinstance(value, Mapping) and "permission" in value:
+            value = [value]
         if outer == "list" and isinstance(value, list | tuple):
             return [
                 self._entries(shape, inner, entry, f"{place}[{index}]")

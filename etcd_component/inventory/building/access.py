@@ -64,7 +64,7 @@ def _check_counts(given: Mapping[str, Located]) -> None:
         raise InvalidValue(f"it has {count} entries, and the limit is {MAX_ENTRIES}", _SPLIT)
     bodies = (body for located in given.values() for body in located.value.values())
     lists = (body.get("roles") if isinstance(body, Mapping) else body for body in bodies)
-    if (count := sum(len(each) for each in lists if isinstance(each, list | tuple))) > MAX_GRANTS:
+    if (count := sum(len(values.as_list(each)) for each in lists)) > MAX_GRANTS:
         problem = f"roles and users have {count} permissions and roles, and the limit is"
         raise InvalidValue(f"{problem} {MAX_GRANTS}", _SPLIT)
 
@@ -110,7 +110,7 @@ def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     }
     for location, body in holders.items():
         user_roles = body.get("roles") if isinstance(body, Mapping) else None
-        for role in user_roles if isinstance(user_roles, list) else ():
+        for role in map(values.digits_as_text, values.as_list(user_roles)):
             if isinstance(role, str) and role not in known and role != ROOT:
                 similar = known if len(diagnostics.errors) < _MAX_HINTS else set()
                 fix = hint(role, similar, Text("add it to {etcd_roles}"))
@@ -131,6 +131,8 @@ def _name(key: Any) -> str:
 
 
 def _role(name: str, located: Located, diagnostics: Diagnostics) -> Role:
+    if isinstance(located.value, Mapping) and "permission" in located.value:
+        located = Located([located.value], located.location)
     if not values.is_list(located.value):
         fix = "write a list, such as [{permission: readwrite, prefix: /app/}]"
         raise InvalidValue(f"it is {values.kind(located.value)}, not a list of permissions", fix)

@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.inventory.schema import access_fields
 from etcd_component.inventory.schema.entries import pop_required, read_fields
-from etcd_component.inventory.values import Located, rbac
+from etcd_component.inventory.values import Located, means, rbac
 from etcd_component.model import ROOT, Client, Kind, Permission
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import NO_KEYS, PermissionType
@@ -40,7 +40,8 @@ def check_password(located: Located) -> None:
 
 def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
     """The client of an entry. Raises InvalidValue or AlreadyReportedError."""
-    is_for_patroni = isinstance(located.value, Mapping) and located.value.get("kind") in _OF_PATRONI
+    written = located.value.get("kind") if isinstance(located.value, Mapping) else None
+    is_for_patroni = any(means(written, each) for each in _OF_PATRONI)
     declared = _PATRONI_FIELDS if is_for_patroni else access_fields.OF_CLIENT
     fields = read_fields(located, declared, diagnostics)
     kind: Kind = pop_required(

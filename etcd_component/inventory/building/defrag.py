@@ -49,10 +49,11 @@ def _window(value: Any) -> str:
 
 def _time_zone(value: Any) -> str:
     name = trimmed(str(value))
-    if name == "UTC":
-        return name
+    if name.upper() == "UTC":
+        return "UTC"
     # A machine without a database of zones leaves the check to the nodes.
     known = zoneinfo.available_timezones() - {"localtime"}
+    name = {each.lower(): each for each in known}.get(name.lower(), name)
     if not re.fullmatch(r"[A-Z][\w+-]*(/[\w+-]+)*", name, re.ASCII) or (
         known and name not in known
     ):
@@ -66,7 +67,7 @@ FIELDS: Final = with_defaults(
     Defrag,
     Declaration(
         "min_free_percent",
-        replace(_PERCENT, read=_percent),
+        replace(_PERCENT, read=_percent, spellings=types.matching("[1-9][0-9]? ?%")),
         "A member is defragmented when this share of its file is free, and `min_free_size` too.",
         example=30,
     ),

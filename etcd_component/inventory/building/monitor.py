@@ -42,7 +42,8 @@ def _retention(value: Any) -> str:
 
 def _listen(value: Any) -> tuple[str, int]:
     fix = 'write an IP address of that machine and a port, such as "127.0.0.1:8428"'
-    match = re.fullmatch(r"(\[[0-9a-fA-F:]+\]|[0-9.]+):(\d+)", values.text(value))
+    text = re.sub(r"^localhost:", "127.0.0.1:", values.text(value))
+    match = re.fullmatch(r"(\[[0-9a-fA-F:]+\]|[0-9.]+):(\d+)", text)
     if not match:
         raise InvalidValue(f"{shown(value)} is not an IP address with a port", fix)
     try:
@@ -59,7 +60,7 @@ def _alertmanagers(value: Any) -> tuple[str, ...]:
             "a URL has an @; a login in a URL would be visible to every user of the monitor",
             "use an Alertmanager that needs no password from there, or a proxy in front of it",
         )
-    return tuple(_url(url) for url in values.items(value, fix))
+    return values.fitting("-notifier.url", map(_url, values.items(value, fix)), "use fewer")
 
 
 def _url(value: Any) -> str:

@@ -11,7 +11,16 @@ from etcd_component.advice.text import Text, parameter
 from etcd_component.etcd_api import minors
 from etcd_component.inventory.schema.declarations import Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.inventory.values import Reader, boolean, integer, mapping, plain, shown, whole
+from etcd_component.inventory.values import (
+    Reader,
+    as_list,
+    boolean,
+    integer,
+    mapping,
+    plain,
+    shown,
+    whole,
+)
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest, hint
@@ -86,7 +95,7 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
     if gate in feature_gates(minor):
         return {GATES: gates_text({gate: boolean(plain(value))})}
     if key == GATES:
-        return _read_gates(_text(plain(value)), minor)
+        return _read_gates(_gates(plain(value)), minor)
     name = name_in(key, minor)
     kind = kind_of(minor, name)
     reader = _READER_OF_KEY.get(name.removeprefix("experimental-"), _READERS[kind])
@@ -192,7 +201,24 @@ def _socket_options(value: Any) -> dict[str, Any]:
     }
 
 
+def _gates(value: Any) -> str:
+    if isinstance(value, Mapping):
+        return gates_text({gate: boolean(state) for gate, state in mapping(value).items()})
+    return _with_commas(value)
+
+
+def _with_commas(value: Any) -> str:
+    """A list that etcd takes as one text."""
+    return ",".join(_list(value)) if isinstance(value, list | tuple) else _text(value)
+
+
+def _tls_version(value: Any) -> Any:
+    return _one_of("TLS1.2", "TLS1.3")(f"TLS{value}" if str(value) in {"1.2", "1.3"} else value)
+
+
 def _list(value: Any) -> list[str]:
+    if isinstance(value, str) and (entries := as_list(value)):
+        return entries
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
         return list(value)
     raise InvalidValue(f"{shown(value)} is not a list of text", 'write one such as ["a", "b"]')
@@ -221,15 +247,18 @@ _READER_OF_KEY: Final[Mapping[str, Reader]] = MappingProxyType(
         "auth-token-ttl": amount(0, 2**63 - 1, "seconds"),
         "backend-batch-limit": _signed,
         "compaction-batch-limit": _signed,
+        "cors": _with_commas,
         "distributed-tracing-sampling-rate": _signed,
+        "host-whitelist": _with_commas,
+        "listen-metrics-urls": _with_commas,
         "log-format": _one_of("json", "console"),
         "logger": _one_of("zap"),
         "max-concurrent-streams": integer(0, 2**32 - 1),
         "max-learners": _signed,
         "max-request-bytes": _bytes,
         "socket-options": _socket_options,
-        "tls-max-version": _one_of("TLS1.2", "TLS1.3"),
-        "tls-min-version": _one_of("TLS1.2", "TLS1.3"),
+        "tls-max-version": _tls_version,
+        "tls-min-version": _tls_version,
     }
 )
 """Keys whose type does not say enough, without `experimental-` (`embed/config.go` of etcd)."""

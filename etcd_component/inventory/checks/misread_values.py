@@ -11,9 +11,10 @@ from typing import Final
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.plaintext_secrets import DECLARED
-from etcd_component.inventory.schema.parameters import ADDRESSES, PARAMETERS
+from etcd_component.inventory.schema.former_variables import ADDRESSES
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, StackSettings
-from etcd_component.inventory.values import Located, leaves, shown
+from etcd_component.inventory.values import Located, as_list, leaves, proxy, shown
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
@@ -40,7 +41,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     written = {v.location: v for vars_ in every for name, v in vars_.items() if name in PARAMETERS}
     _warn_of_placeholders(written.values(), diagnostics)
     for cluster in clusters:
-        for warning in (*_of_permissions(cluster), *_of_serials(cluster)):
+        for warning in (*_of_permissions(cluster), *_of_serials(cluster), *_of_no_proxy(cluster)):
             diagnostics.warn(warning)
         for instance in cluster.instances:
             for warning in _of_address(instance):
@@ -94,7 +95,7 @@ def _of_permission(permission: Permission, *, of_client: bool) -> str:
 
 def _of_serials(cluster: ClusterBuilder) -> Iterator[str]:
     located = cluster.group.vars.get("etcd_revoked")
-    for serial in filter(_DECIMAL.fullmatch, located.value if located else ()):
+    for serial in filter(_DECIMAL.fullmatch, as_list(located.value) if located else ()):
         assert located
         yield (
             f"{located.location}: {serial} looks decimal, but is read as hexadecimal, so that"
@@ -103,11 +104,20 @@ def _of_serials(cluster: ClusterBuilder) -> Iterator[str]:
         )
 
 
+def _of_no_proxy(cluster: ClusterBuilder) -> Iterator[str]:
+    if located := cluster.group.vars.get("etcd_no_proxy"):
+        for entry in filter(proxy.is_pattern, proxy.entries(located.value)):
+            yield (
+                f"{located.location}: {shown(entry)} is ignored, because a * may only begin a"
+                " domain. Write the whole domain or a network, or delete it"
+            )
+
+
 def _of_address(builder: InstanceBuilder) -> Iterator[str]:
     """A warning if the member's address is only a name for Ansible."""
     instance, node = builder.instance, builder.instance.node
     located = (builder.vars[name] for name in ADDRESSES if name in builder.vars)
-    others = {ip: each.location for each in located if (ip := _machine_address(each.value))}
+    others = {ip: each.location for each in located if (ip := _machine_address(str(each.value)))}
     if instance.lost or not others.keys().isdisjoint({node.address, instance.listen_address}):
         return
     # A machine with an address of each family may use either.

@@ -11,10 +11,10 @@ from etcd_component.inventory.reading import limits, variables
 from etcd_component.inventory.reading.group_graph import ALL, UNGROUPED, Graph, GraphNode, Line
 from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFolders
-from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema import former_variables, parameters
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.inventory.values import Located, shown
+from etcd_component.inventory.values import Located, as_list, shown
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 
 
@@ -38,6 +38,8 @@ class Group:
     location: str
     hosts: tuple[Host, ...]
     vars: Vars
+    own: frozenset[str] = frozenset()
+    """The locations of the variables that it does not inherit."""
 
 
 def read_groups(
@@ -200,7 +202,8 @@ class _Clusters:
                 used.update(containing)
                 host = self._host(node, name, is_shared=len(clusters_of[name]) > 1)
                 hosts.append(replace(host, group_vars=graph.vars_of(containing)))
-            groups.append(Group(node.location, tuple(hosts), self._cluster_vars(node, hosts)))
+            own = frozenset(v.location for v in (*node.vars.values(), *node.file_vars.values()))
+            groups.append(Group(node.location, tuple(hosts), self._cluster_vars(node, hosts), own))
         for node in reversed(graph.nodes.values()):
             used.update(node.parents if node in used else ())
         if groups:
@@ -247,12 +250,16 @@ class _Clusters:
     def _host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
         """A host with its variables. In Ansible those of any line apply in all its groups.
 
-        On a machine with several instances, only those of the login do.
+        On a machine with several instances, only those of the login and of former tools do.
         """
         own = node.hosts[name]
 
         def applying(vars_: Vars) -> dict[str, Located]:
-            return {k: v for k, v in vars_.items() if not is_shared or k.startswith("ansible_")}
+            return {
+                k: v
+                for k, v in vars_.items()
+                if not is_shared or k.startswith("ansible_") or k in former_variables.NAMES
+            }
 
         in_files = applying(self._file_vars.get(name, {}))
         others: dict[str, Located] = {}
@@ -373,8 +380,9 @@ class _Clusters:
 
 def _entries(name: str, value: Any) -> set[str]:
     """What a reader may expect to be merged. Other lists are choices, which are replaced."""
-    is_additive = name == "etcd_revoked" and isinstance(value, list)
-    return {*map(str, value)} if is_additive or isinstance(value, Mapping) else set()
+    if name == "etcd_revoked":
+        return {*map(str, as_list(value))}
+    return {*map(str, value)} if isinstance(value, Mapping) else set()
 
 
 def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:

@@ -12,9 +12,8 @@ from typing import Any, Final, get_args
 from etcd_component.advice.text import Text
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
-from etcd_component.inventory.schema import backup_fields, parameters
+from etcd_component.inventory.schema import backup_fields, former_variables, parameters
 from etcd_component.inventory.schema.parameters import (
-    ADDRESSES,
     ANSIBLE_ALIASES,
     IGNORED,
     PARAMETERS,
@@ -36,11 +35,6 @@ RESERVED: Final = NAMES - parameters.ADDED_LATER
 """Those that count as ours wherever they are."""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
-_COMMON: Final = frozenset({
-    *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
-    *("users", "roles", "auth", "log_level", "listen_address"),
-})  # fmt: skip
-"""Parameters without `etcd_` that other programs use, even beside ours."""
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
 """A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
 _IN_TEXT: Final = re.compile(r"^ *((?:etcd|ansible)_\w+): ", re.MULTILINE)
@@ -96,8 +90,6 @@ class VariableReader:
                     f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
                     " Otherwise move or delete that key"
                 )
-            elif name in ADDRESSES and isinstance(value, str):
-                vars_[name] = Located(value, location)
             elif invalid := self._check_name(name):
                 if self._is_strict and not self._is_tolerated(name):
                     diagnostics.errors.append(invalid.at(location))
@@ -107,6 +99,8 @@ class VariableReader:
                 _check_inside(name, Located(value, location), diagnostics)
                 if reason := _why_ignored(name, value, body):
                     diagnostics.warn(f"{location} is ignored: {reason}")
+                elif name in former_variables.NAMES:
+                    vars_[name] = Located(value, location)
         return vars_
 
 
@@ -129,7 +123,7 @@ def _meant(name: str) -> str | None:
 
 def agree(name: str, first: Any, second: Any) -> bool:
     """Whether two values of a variable mean the same, such as `2379` and `"2379"`."""
-    if first is second or first == second or name in IGNORED or name in ADDRESSES:
+    if first is second or first == second or name in IGNORED or name in former_variables.NAMES:
         return True
     try:
         parameter = PARAMETERS[name]
@@ -214,8 +208,8 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    # Elsewhere, a name such as root_password or backup is that of another program.
-    lacks_prefix = f"etcd_{name}" in PARAMETERS and name not in _COMMON
+    # `checks.former_settings` judges these names elsewhere, and the environment's no_proxy always.
+    lacks_prefix = name in former_variables.WITHOUT_PREFIX and name != "no_proxy"
     is_among_ours = lacks_prefix and any(str(key).startswith("etcd_") for key in siblings)
     if is_among_ours or name in {"safeguard", "rm_data", "learner"}:
         return f"did you mean etcd_{name}?"

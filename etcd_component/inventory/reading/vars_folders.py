@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from etcd_component.inventory.reading import limits, variables, yaml_files
 from etcd_component.inventory.reading.limits import MAX_DEPTH, MAX_FILES, MAX_FOLDER_BYTES, Budget
-from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema import former_variables, parameters
 from etcd_component.inventory.values import Located
 from etcd_component.model.errors import (
     ConfigurationError,
@@ -27,11 +27,8 @@ from etcd_component.model.errors import (
 GROUPS: Final = "group_vars"
 HOSTS: Final = "host_vars"
 _EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
-_MENTION: Final = re.compile(
-    r"etcd|ectd|etdc|ansible_|^(?:safeguard|rm_data|learner|ssh[a-z]+|(?:access_)?ip6?"
-    r"|bind_address):",
-    re.MULTILINE,
-)
+_OURS: Final = re.compile(r"etcd|ectd|etdc|ansible_|^ssh[a-z]+:", re.MULTILINE)
+_FIRST_LINE: Final = re.compile(r"^( *)([^\s#%-])", re.MULTILINE)
 _PARAMETER: Final = re.compile(r"\betcd_\w+")
 _KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
 
@@ -150,7 +147,7 @@ class VarsFolders:
                 " secrets to etcd:secrets"
             )
             return {}
-        if not _MENTION.search(content.lower()):
+        if not _may_matter(content):
             return {}
         self._bytes += len(content)
         if self._bytes > MAX_FOLDER_BYTES:
@@ -206,6 +203,17 @@ class VarsFolders:
                         " of NAME, NAME.yml, NAME.yaml and NAME.json, and in a directory the files"
                         " with these extensions"
                     )
+
+
+def _may_matter(content: str) -> bool:
+    """Whether a file mentions a variable of this program, or sets one of a former tool."""
+    if _OURS.search(content.lower()):
+        return True
+    if not (first := _FIRST_LINE.search(content)):
+        return False
+    start = r"[{,]\s*" if first[2] == "{" else f"^{first[1]}"
+    keys = re.findall(rf"""{start}["']?(\w+)["']? *:""", content, re.MULTILINE)
+    return not former_variables.NAMES.isdisjoint(keys)
 
 
 def _names_in(path: str) -> list[str]:

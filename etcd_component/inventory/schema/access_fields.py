@@ -117,13 +117,11 @@ def object_schema(
     }
 
 
-ROLE_SCHEMA: Final = {
-    "type": "array",
-    "items": object_schema(
-        PERMISSION_FIELDS,
-        ["permission"],
-        oneOf=[{"required": [name]} for name in ("key", "prefix", "range")],
-    ),
-}
+_PERMISSION: Final = object_schema(
+    PERMISSION_FIELDS,
+    ["permission"],
+    oneOf=[{"required": [name]} for name in ("key", "prefix", "range")],
+)
+ROLE_SCHEMA: Final = {"anyOf": [{"type": "array", "items": _PERMISSION}, _PERMISSION]}
 USER_SCHEMA: Final = object_schema(OF_USER, ["roles"])
 CLIENT_SCHEMA: Final = object_schema(OF_CLIENT, ["kind"])

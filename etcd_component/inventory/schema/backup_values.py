@@ -59,7 +59,7 @@ def command(value: Any) -> str:
 
 
 def _node_command(value: Any) -> str:
-    line = command(value)
+    line = values.short(command(value))
     program = shlex.split(line)[0]
     if re.match(r"~|/(home|root|tmp|var/tmp|run/user)/", program):
         raise InvalidValue(
@@ -125,7 +125,7 @@ def _bucket_and_prefix(path: str) -> str:
 
 def _bucket(value: Any) -> str:
     """The name of a bucket; also from `s3://NAME` and from its ARN."""
-    name = _BUCKET_SCHEME.sub("", values.word(value)).strip("/")
+    name = _BUCKET_SCHEME.sub("", values.word(values.digits_as_text(value))).strip("/")
     if not name or "://" in name:
         fix = "write the server in url, and only the bucket's name here"
         raise InvalidValue("it is not the name of a bucket", fix)
@@ -163,6 +163,7 @@ def _sftp_host(value: Any) -> str:
 
 def _host_keys(value: Any) -> str:
     """Lines of `TYPE BASE64`, from a `.pub` file, `known_hosts` or the output of `ssh-keyscan`."""
+    value = "\n".join(map(str, value)) if values.is_list(value) else value
     lines = values.text(value).splitlines() if isinstance(value, str) else []
     # A line that begins with @ is a CA or a revoked key.
     usable = "\n".join(line for line in lines if not line.lstrip().startswith(("#", "@")))
@@ -190,8 +191,11 @@ def _directory(value: Any) -> str:
 ENDPOINT: Final = types.string(_endpoint, "the URL of a server", pattern="^(s3:)?https?://")
 COMMAND: Final = types.string(_node_command, "a program and its arguments")
 METADATA_SERVICE: Final = types.string(_metadata_service, "an `http://` URL without a path")
-BUCKET: Final = replace(types.WORD, read=_bucket)
+BUCKET: Final = types.or_number(replace(types.WORD, read=_bucket))
 STORAGE_CLASS: Final = replace(types.WORD, read=_storage_class)
 SFTP_HOST: Final = replace(types.ADDRESS, read=_sftp_host)
-HOST_KEYS: Final = types.string(_host_keys, "type and key, or the output of `ssh-keyscan`")
+HOST_KEYS: Final = replace(
+    types.string(_host_keys, "type and key, or the output of `ssh-keyscan`"),
+    spellings={"type": "array", "items": {"type": "string"}},
+)
 DIRECTORY: Final = replace(types.NODE_PATH, read=_directory)

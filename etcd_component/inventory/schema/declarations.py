@@ -74,7 +74,7 @@ class Declaration:
             text = self.default if isinstance(self.default, str) else json.dumps(self.default)
             texts.append(f"Default: {text}.")
             hints["default"] = self.default
-        return {"description": " ".join(texts), **self.type.schema, **hints}
+        return {"description": " ".join(texts), **self.type.accepted, **hints}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -83,8 +83,17 @@ IGNORED: Final = MappingProxyType(
 )
 """Ansible's variables that are ignored with a warning, and what to do instead."""
 
-ADDRESSES: Final = ("ip", "bind_address", "access_ip", "ip6", "access_ip6")
-"""Variables of a host in which Kubespray and Autobase have the address of its member."""
+_IN_OTHER_ROLES: Final = {
+    "etcd_cert_alt_names": "etcd_cert_names",
+    "etcd_cert_alt_ips": "etcd_cert_names",
+    "etcd_client_port": "etcd_port",
+    "etcd_download_url": "etcd_archive_url",
+    "etcd_package_repo": "etcd_archive_url",
+    "etcd_binary_checksum": "etcd_archive_sha256",
+    "etcd_extra_vars": "etcd_options",
+    "etcd_ver": "etcd_version",
+}
+"""Other roles' names of parameters."""
 
 _AS_HERE: Final = {
     "ansible_connection": ("ssh", "smart", "paramiko", "paramiko_ssh"),
@@ -154,7 +163,7 @@ def check_name(name: str) -> InvalidValue | None:
     is_ours = _has_our_prefix(name)
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None
-    if suggestion := closest(name, PARAMETERS, typos_only=not is_ours):
+    if suggestion := _IN_OTHER_ROLES.get(name) or closest(name, PARAMETERS, typos_only=not is_ours):
         return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
     if is_ours:
         return InvalidValue(

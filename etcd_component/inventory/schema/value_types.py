@@ -37,6 +37,13 @@ class ValueType:
     """Whether the stack's file should have it encrypted."""
     unit: str = ""
     """The unit of time of a number that is written without one, such as `ms`."""
+    spellings: Mapping[str, Any] | None = None
+    """The JSON Schema of its other spellings. The types of arguments have only the usual one."""
+
+    @property
+    def accepted(self) -> Mapping[str, Any]:
+        """The JSON Schema of all spellings."""
+        return {"anyOf": [self.schema, self.spellings]} if self.spellings else self.schema
 
 
 _SECURE: Final = {
@@ -56,6 +63,16 @@ def encryptable(value_type: ValueType) -> ValueType:
 def secret(value_type: ValueType) -> ValueType:
     """The same type, whose value should be encrypted in the stack's file."""
     return replace(encryptable(value_type), is_secret=True)
+
+
+def or_number(value_type: ValueType) -> ValueType:
+    """The same type of text, whose reader takes digits without quotes too."""
+    return replace(value_type, spellings={"type": "integer", "minimum": 0})
+
+
+def matching(*patterns: str) -> dict[str, Any]:
+    """The JSON Schema of a text that matches one of the patterns as a whole."""
+    return {"type": "string", "pattern": rf"^\s*({'|'.join(patterns)})\s*$"}
 
 
 # --- types with limits or choices
@@ -91,7 +108,12 @@ def interval(lowest: int, highest: int) -> ValueType:
 def choice(*choices: str) -> ValueType:
     """One of several words."""
     text = ", ".join(f"`{word}`" for word in choices)
-    return ValueType(values.choice(*choices), text, {"enum": [*choices]})
+    return ValueType(
+        values.choice(*choices),
+        text,
+        {"enum": [*choices]},
+        spellings=matching(*map(values.spellings_of, choices)),
+    )
 
 
 def object_by_name(fields: Mapping[str, Any], text: str) -> ValueType:
@@ -107,7 +129,7 @@ def entry(fields: Mapping[str, Any], text: str, fix: str) -> ValueType:
 
 def _number(limits: Mapping[str, int], unit: str = "") -> dict[str, Any]:
     """`pulumi config set` writes numbers as text. `unit` is the pattern of what may follow."""
-    digits = {"type": "string", "pattern": rf"^\s*[-+]?(0|[1-9][0-9]*){unit}\s*$"}
+    digits = {"type": "string", "pattern": rf"^\s*[-+]?(0|[1-9][0-9]*(_[0-9]{{3}})*){unit}\s*$"}
     return {"anyOf": [{"type": "integer", **limits}, digits]}
 
 
@@ -118,7 +140,11 @@ def string(read: Reader, text: str, **more: Any) -> ValueType:
 
 def list_of(read: Reader, text: str, **more: Any) -> ValueType:
     """A list; `more` are further keywords of its JSON Schema, such as `items` if not text."""
-    return ValueType(read, text, {"type": "array", "items": {"type": "string"}, **more}, list)
+    schema = {"type": "array", "items": {"type": "string"}, **more}
+    spellings = (
+        {"anyOf": [{"type": "string"}, more["items"]]} if "items" in more else {"type": "string"}
+    )
+    return ValueType(read, text, schema, list, spellings=spellings)
 
 
 # --- plain types
@@ -159,22 +185,27 @@ MAPPING: Final = ValueType(values.mapping, "a mapping", {"type": "object"}, dict
 
 # --- names, paths and addresses
 
-CLUSTER_NAME: Final = string(
-    network.cluster_name,
-    f"a DNS name, at most {network.MAX_NAME} characters",
-    maxLength=network.MAX_NAME,
+CLUSTER_NAME: Final = or_number(
+    string(
+        network.cluster_name,
+        f"a DNS name, at most {network.MAX_NAME} characters",
+        maxLength=network.MAX_NAME,
+    )
 )
 CLUSTER_ID: Final = string(
     cluster_id.cluster_id, "up to 16 hexadecimal digits, in quotes", pattern=cluster_id.PATTERN
 )
-ZONE: Final = string(network.zone, "up to 63 letters, digits, `.`, `_` and `-`", minLength=1)
+ZONE: Final = replace(
+    string(network.zone, "up to 63 letters, digits, `.`, `_` and `-`", minLength=1),
+    spellings={"type": "number", "minimum": 0},
+)
 ADDRESS: Final = string(network.address, "an IP address or a DNS name")
 LISTEN_ADDRESS: Final = string(network.listen_address, "an IP address")
 CERTIFICATE_NAMES: Final = list_of(
     network.certificate_names, "a list of DNS names and IP addresses"
 )
 SSH_HOST: Final = string(network.ssh_host, "an address, or a `Host` of `~/.ssh/config`")
-USER_NAME: Final = string(network.user_name, "a login name")
+USER_NAME: Final = or_number(string(network.user_name, "a login name"))
 PATH: Final = string(files.path, "a path")
 NODE_PATH: Final = string(files.node_path, "an absolute path", pattern=r"^\s*/")
 DATA_DIRECTORY: Final = replace(NODE_PATH, read=files.data_dir)
@@ -204,7 +235,7 @@ VERSION: Final = string(
 )
 ARCHIVE_URL: Final = string(archives.archive_url, "a URL")
 ARCHIVE_FILE: Final = replace(PATH, read=archives.template)
-_SHA256: Final = {"type": "string", "pattern": "^[0-9a-fA-F]{64}$"}
+_SHA256: Final = matching(r"(sha256:)?[0-9a-fA-F]{64}([ \t]+\S+)?")
 SHA256: Final = ValueType(
     archives.sha256,
     f"64 hex digits, or a mapping from {' and '.join(f'`{a}`' for a in releases.ARCHITECTURES)}",
@@ -214,6 +245,9 @@ SHA256: Final = ValueType(
             {
                 "type": "object",
                 "properties": dict.fromkeys(releases.ARCHITECTURES, _SHA256),
+                "patternProperties": {
+                    f"^({values.spellings_of(arch)})$": _SHA256 for arch in releases.ARCHITECTURES
+                },
                 "additionalProperties": False,
                 "minProperties": 1,
             },
@@ -231,15 +265,22 @@ PASSWORD: Final = secret(
         maxLength=rbac.MAX_PASSWORD_BYTES,
     )
 )
-NAMES: Final = list_of(rbac.names, "a list of roles and clients")
-KEY: Final = string(rbac.key, "text", minLength=1)
-PREFIX: Final = string(rbac.prefix, "text")
-KEY_RANGE: Final = list_of(rbac.key_range, "a list of two keys", minItems=2, maxItems=2)
-CLIENT_PREFIX: Final = string(rbac.client_prefix, "text", pattern="[^/]")
+NAMES: Final = replace(
+    list_of(rbac.names, "a list of roles and clients"),
+    spellings={"type": ["array", "string", "integer"], "items": {"type": ["string", "integer"]}},
+)
+KEY: Final = or_number(string(rbac.key, "text", minLength=1))
+PREFIX: Final = or_number(string(rbac.prefix, "text"))
+KEY_RANGE: Final = replace(
+    list_of(rbac.key_range, "a list of two keys", minItems=2, maxItems=2),
+    spellings={"type": "array", "items": KEY.accepted, "minItems": 2, "maxItems": 2},
+)
+CLIENT_PREFIX: Final = or_number(string(rbac.client_prefix, "text", pattern="[^/]"))
 CERT_LOGINS: Final = ValueType(
     rbac.cert_logins,
     f"{BOOLEAN.text}, `{PREPARE}`",
     {"anyOf": [*BOOLEAN.schema["anyOf"], {"const": PREPARE}]},
+    spellings=matching(values.spellings_of(PREPARE)),
 )
 GENERATIONS: Final = list_of(
     pki.generations, "a list of earlier generations", items=_number({"minimum": 1})
@@ -250,7 +291,12 @@ PRIVATE_KEY: Final = secret(string(pki.pem("PRIVATE KEY"), "PEM without passphra
 _AUTHORITY: Final = {
     "anyOf": [_number({"minimum": 1, "maximum": pki.MAX_AUTHORITY}), {"const": EXTERNAL}]
 }
-AUTHORITY: Final = ValueType(pki.authority, f"a number, or `{EXTERNAL}`", _AUTHORITY)
+AUTHORITY: Final = ValueType(
+    pki.authority,
+    f"a number, or `{EXTERNAL}`",
+    _AUTHORITY,
+    spellings=matching(values.spellings_of(EXTERNAL)),
+)
 AUTHORITIES: Final = list_of(
     pki.authorities, f"a list of numbers and `{EXTERNAL}`", items=_AUTHORITY
 )

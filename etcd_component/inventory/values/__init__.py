@@ -6,7 +6,7 @@ Here are those of text, numbers and mappings; the modules have those of one subj
 import dataclasses
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from etcd_component.advice.text import either
@@ -14,19 +14,36 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import trimmed
 from etcd_component.model.words import OMIT
+from etcd_component.remote_agent.command_line import command_line
 
 Reader = Callable[[Any], Any]
 """Converts a value from YAML to one of the model. Raises InvalidValue."""
-TRUE_WORDS: Final = frozenset({"yes", "y", "true", "on", "1"})
-FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0"})
+TRUE_WORDS: Final = frozenset({"yes", "y", "true", "on", "1", "t", "enabled"})
+FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0", "f", "disabled"})
 _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
 _IN_STACK: Final = either(
     "write the value itself, or set it with `pulumi config set --secret`; a secret of an"
     " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory`)",
     "pass the value itself, such as from `pulumi.Config().require_secret`",
 )
-_SYNONYMS: Final = {"warning": "warn", "x86_64": "amd64", "aarch64": "arm64"}
+_SYNONYMS: Final = {
+    "warning": "warn",
+    "x86_64": "amd64",
+    "aarch64": "arm64",
+    "ro": "read",
+    "read-only": "read",
+    "rw": "readwrite",
+    "k8s": "kubernetes",
+    "cert": "certificate",
+}
 """Other programs' words for one of our choices."""
+_SEPARATORS: Final = "[-_ ]"
+_EXACT: Final = 2**53
+"""Pulumi rounds larger numbers."""
+MAX_LIST_BYTES: Final = 120_000
+"""Linux passes at most 128 KiB to the login shell; the rest is for a command's other options."""
+MAX_TEXT_BYTES: Final = 4096
+"""Of a URL, path or name on a command line."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -129,6 +146,29 @@ def text(value: Any) -> str:
     return trimmed(value)
 
 
+def digits_as_text(value: Any) -> Any:
+    """A name of digits, which YAML has read as a number, as text; any other value as it is."""
+    number = None if isinstance(value, str) else whole(value)
+    return str(number) if number is not None and 0 <= number < _EXACT else value
+
+
+def short(value: str) -> str:
+    """Text that fits on a command line. The error does not repeat it."""
+    if (size := len(value.encode(errors="replace"))) > MAX_TEXT_BYTES:
+        raise InvalidValue(f"it has {size:,} bytes", f"use at most {MAX_TEXT_BYTES:,}")
+    return value
+
+
+def fitting(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
+    """Entries that fit on one command line, each after a `flag`."""
+    entries = tuple(entries)
+    size = len(command_line([], [(flag, each) for each in entries]).encode())
+    if size > MAX_LIST_BYTES:
+        problem = f"its entries take {size:,} bytes of one command line, and the limit is"
+        raise InvalidValue(f"{problem} {MAX_LIST_BYTES:,}", fix)
+    return entries
+
+
 def not_from_date(value: str) -> str:
     """Text that must stay as typed. Raises InvalidValue if Pulumi has made it from a date."""
     if re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+ [-+]\d{4} \S+", value):
@@ -171,20 +211,35 @@ def whole(value: Any) -> int | None:
         return None
     if isinstance(value, float) and value.is_integer():
         return int(value)
-    if isinstance(value, str) and re.fullmatch(r"[-+]?(0|[1-9][0-9]{0,18})", trimmed(value)):
+    if isinstance(value, str) and re.fullmatch(
+        r"[-+]?(0|[1-9][0-9]{0,18}|[1-9][0-9]{0,2}(_[0-9]{3}){1,5})", trimmed(value)
+    ):
         return int(trimmed(value))
     return value if isinstance(value, int) else None
 
 
+def spellings_of(word_: str) -> str:
+    """The pattern of a word and its synonyms, in any case and with any separators."""
+    words = [word_, *(other for other, meant in _SYNONYMS.items() if meant == word_)]
+    # JSON Schema has no flag for the case.
+    return "|".join(
+        f"{_SEPARATORS}?".join(f"[{c}{c.upper()}]" if c.isalpha() else c for c in letters)
+        for letters in (re.sub(_SEPARATORS, "", each.lower()) for each in words)
+    )
+
+
+def means(value: Any, word_: str) -> bool:
+    """Whether the value is a spelling of a word."""
+    return isinstance(value, str) and re.fullmatch(spellings_of(word_), trimmed(value)) is not None
+
+
 def choice(*choices: str) -> Reader:
-    """One of several words, which may be written in any case."""
-    spelling = {each.lower(): each for each in choices}
+    """One of several words, in any of its spellings."""
 
     def read(value: Any) -> str:
-        word_ = trimmed(value).lower() if isinstance(value, str) else ""
-        for meant in (word_, _SYNONYMS.get(word_, "")):
-            if meant in spelling:
-                return spelling[meant]
+        for each in choices:
+            if means(value, each):
+                return each
         fix = hint(value, choices, f"write one of {', '.join(choices)}")
         raise InvalidValue(f"{shown(value)} is not one of {', '.join(choices)}", fix)
 
@@ -207,11 +262,23 @@ def is_list(value: Any) -> bool:
     return isinstance(value, Sequence) and not isinstance(value, str)
 
 
+def as_list(value: Any) -> list[Any]:
+    """The entries of a list, of a text with commas or lines, or a single one; else none."""
+    if isinstance(value, str):
+        return [*filter(None, map(trimmed, re.split(r"[,\n]", value)))]
+    if is_list(value):
+        return list(value)
+    return [] if whole(value) is None else [value]
+
+
 def items(value: Any, fix: str) -> Sequence[Any]:
-    """A list of anything; `fix` says what to write instead of another value."""
-    if not is_list(value):
+    """A list in any spelling of `as_list`; `fix` says what to write instead of another value.
+
+    An empty text is no list: Pulumi passes a forgotten value as one.
+    """
+    if not (found := as_list(value)) and not is_list(value):
         raise InvalidValue(f"{shown(value)} is not a list", fix)
-    return list(value)
+    return found
 
 
 def any_mapping(fix: str) -> Reader:

@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import Any
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import shown
+from etcd_component.inventory.values import means, shown
 from etcd_component.inventory.values.files import path
 from etcd_component.inventory.values.network import may_hold_login, url_parts
 from etcd_component.model import releases
@@ -45,6 +45,11 @@ def archive_url(value: Any) -> str:
 def sha256(value: Any) -> Mapping[str, str]:
     """Checksums by architecture, from one for all or from a mapping."""
     sums = value if isinstance(value, Mapping) else dict.fromkeys(releases.ARCHITECTURES, value)
+    renamed = {
+        next((each for each in releases.ARCHITECTURES if means(key, each)), key): digest
+        for key, digest in sums.items()
+    }
+    sums = renamed if len(renamed) == len(sums) else sums
     fix = "write 64 hex digits in quotes, or {amd64: ..., arm64: ...}"
     if not sums or not set(sums) <= set(releases.ARCHITECTURES):
         architectures = " and ".join(releases.ARCHITECTURES)

@@ -5,6 +5,7 @@ from pathlib import PurePosixPath
 from typing import Any, Final
 
 from etcd_component.inventory.values import (
+    short,
     shown,
     text,
 )
@@ -21,7 +22,7 @@ def path(value: Any) -> str:
 
 def node_path(value: Any, fix: str = "write the path from / on") -> str:
     """An absolute path on a node, without characters that need quoting."""
-    path_ = text(value)
+    path_ = short(text(value))
     if not path_.startswith("/"):
         raise InvalidValue(f"{shown(path_)} is not an absolute path", fix)
     if not re.fullmatch(r"[A-Za-z0-9._/-]+", path_) or ".." in path_.split("/"):

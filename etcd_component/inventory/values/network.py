@@ -7,8 +7,11 @@ from urllib.parse import SplitResult, quote, urlsplit
 
 from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import (
+    digits_as_text,
+    fitting,
     items,
     not_from_date,
+    short,
     shown,
     text,
 )
@@ -31,7 +34,7 @@ def may_hold_login(value: Any) -> bool:
 
 def url_parts(url: str) -> SplitResult:
     """The parts of a URL. Raises InvalidValue for one that no client can use."""
-    for character in url:
+    for character in short(url):
         if not character.isprintable() or character in '"\\':
             encoded = quote(character, errors="replace")
             problem = f"it is not a URL: it has the character {shown(character)}"
@@ -51,6 +54,7 @@ def url_parts(url: str) -> SplitResult:
 def http_server(value: Any, fix: str) -> str:
     """`http://`, a host, and perhaps a port. Errors do not repeat it: it may contain a password."""
     url = trimmed(value).rstrip("/") if isinstance(value, str) else ""
+    url = re.sub(r"(?i)^http:", "http:", url)
     if not re.fullmatch(r"http://([\w.-]+|\[[0-9a-fA-F:.]+\])(:[1-9]\d*)?", url, re.ASCII):
         raise InvalidValue("it is not an http:// URL without a login and a path", fix)
     url_parts(url)
@@ -59,7 +63,7 @@ def http_server(value: Any, fix: str) -> str:
 
 def cluster_name(value: Any) -> str:
     """A DNS name in lower case, short enough for a certificate."""
-    name = text(value)
+    name = text(digits_as_text(value))
     if name == "localhost":
         raise InvalidValue("localhost is the name of every machine", "use another, such as etcd")
     if len(name) > MAX_NAME:
@@ -77,11 +81,18 @@ def cluster_name(value: Any) -> str:
     )
 
 
+def bare(name: str) -> str:
+    """Drop the brackets around an IPv6 address, or the dot at the end of a DNS name."""
+    if name.count(":") > 1 and name.startswith("[") and name.endswith("]"):
+        return name[1:-1]
+    return re.sub(r"(?<=[a-z])\.$", "", name)
+
+
 def address(value: Any) -> str:
     """An IP address or a DNS name (RFC 1123) in canonical form."""
     if not isinstance(value, str):
         raise InvalidValue(f"{shown(value)} is not an address", "write the whole address in quotes")
-    name = trimmed(value).lower()
+    name = bare(trimmed(value).lower())
     if "%" in name:
         raise InvalidValue(f"{shown(value)} has a zone", "use an address without a zone")
     if name.startswith("[") and name.endswith("]"):
@@ -118,7 +129,7 @@ def ssh_host(value: Any) -> str:
 def listen_address(value: Any) -> str:
     """An IP address to bind to, in canonical form; `0.0.0.0` and `::` stand for all."""
     try:
-        ip = ipaddress.ip_address(text(value))
+        ip = ipaddress.ip_address(bare(text(value)))
     except ValueError:
         fix = 'write one address of the machine without a port, or "0.0.0.0" for all'
         raise InvalidValue(f"{shown(value)} is not an IP address", fix) from None
@@ -129,14 +140,15 @@ def certificate_names(value: Any) -> tuple[str, ...]:
     """IP addresses and DNS names, also wildcards: canonical, sorted and without duplicates."""
     fix = 'write a list of DNS names and IP addresses, such as [etcd.example.com, "10.0.0.9"]'
     names = set()
-    for name in (text(item).lower() for item in items(value, fix)):
+    for item in items(value, fix):
+        name = bare(re.sub(r"^(dns|ip|ip address): ?", "", text(item).lower()))  # as for openssl
         try:
             names.add(str(ipaddress.ip_address(name.partition("%")[0])))
         except ValueError:
             # Host names with underscores are not valid in DNS, but certificates have them.
             _host_name(name.removeprefix("*.").replace("_", "x"))
             names.add(name)
-    return tuple(sorted(names))
+    return fitting("--cert-name", sorted(names), "use fewer, or a wildcard such as *.example.com")
 
 
 def _host_name(name: str) -> str:
@@ -162,7 +174,7 @@ def _host_name(name: str) -> str:
 
 def user_name(value: Any) -> str:
     """The name of a user on a machine."""
-    name = text(value)
+    name = short(text(digits_as_text(value)))
     if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
         raise InvalidValue(
             f"{shown(name)} is not a user name", "write only the name, such as admin"
@@ -171,8 +183,10 @@ def user_name(value: Any) -> str:
 
 
 def zone(value: Any) -> str:
-    """The name of a zone. A number is refused, because YAML reads 010 as 8 and 1.10 as 1.1."""
-    name = not_from_date(text(value))
+    """The name of a zone. It may be a number; `010` and `1.10` are read from files as text."""
+    value = digits_as_text(value)
+    is_decimal = isinstance(value, float) and 0 < value % 1 < 1
+    name = not_from_date(text(str(value) if is_decimal else value))
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}", name):
         raise InvalidValue(
             f"{shown(value)} is not the name of a zone",

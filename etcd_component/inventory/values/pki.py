@@ -4,7 +4,16 @@ import re
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
-from etcd_component.inventory.values import Reader, generation, is_list, items, shown, whole
+from etcd_component.inventory.values import (
+    Reader,
+    as_list,
+    fitting,
+    generation,
+    items,
+    means,
+    shown,
+    whole,
+)
 from etcd_component.model import EXTERNAL, Authority
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.text import pasted_file
@@ -14,8 +23,8 @@ MAX_AUTHORITY: Final = 999_999
 
 def age_recipients(value: Any) -> tuple[str, ...]:
     """A list of age's public keys."""
-    if not is_list(value) or not value:
-        raise InvalidValue(f"{shown(value)} is not a list of keys", "write [age1...]")
+    if not (value := as_list(value)):
+        raise InvalidValue("it is not a list of keys", "write [age1...]")
     if not all(re.fullmatch(r"age1[0-9a-z]{58}", str(recipient)) for recipient in value):
         # It may be the private key, so the message does not repeat it.
         problem = "an entry is not a public key of age"
@@ -34,11 +43,12 @@ def serials(value: Any) -> tuple[str, ...]:
     fix = 'write serial numbers in quotes, as printed by `openssl x509 -serial`: ["0A1B2C"]'
     numbers = set()
     for serial in items(value, fix):
-        digits = serial.replace(":", "").lower().lstrip("0") if isinstance(serial, str) else ""
+        pasted = serial.strip().lower() if isinstance(serial, str) else ""
+        digits = re.sub(r"^(serial=|0x)|:", "", pasted).lstrip("0")
         if not re.fullmatch(r"[0-9a-f]{1,40}", digits):
             raise InvalidValue(f"{shown(serial)} is not a serial number in hex", fix)
         numbers.add(digits)
-    return tuple(sorted(numbers))
+    return fitting("--revoked", sorted(numbers), "delete those that have expired, or rotate the CA")
 
 
 def pem(kind: str) -> Reader:
@@ -79,7 +89,7 @@ def pem(kind: str) -> Reader:
 
 def authority(value: Any) -> Authority:
     """A CA: its number from 1, or `external` for the one of `etcd_ca_cert`."""
-    if value == EXTERNAL:
+    if means(value, EXTERNAL):
         return EXTERNAL
     number = whole(value)
     if number is None or not 1 <= number <= MAX_AUTHORITY:

@@ -2,11 +2,13 @@
 
 import ipaddress
 import re
-from typing import Any
+from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import items, network, shown, text
+from etcd_component.inventory.values import fitting, items, network, shown, text
 from etcd_component.model.errors import InvalidValue
+
+_LIST: Final = 'write a list without schemes and ports, such as [example.com, "10.0.0.0/8"]'
 
 
 def url(value: Any) -> str:
@@ -15,6 +17,8 @@ def url(value: Any) -> str:
         fix = Text("write the URL without it, and set the secret {etcd_proxy_login}")
         raise InvalidValue("it has a login, which would be printed", fix)
     example = "write one such as http://proxy.example.com:3128, which also serves https"
+    if isinstance(value, str) and re.fullmatch(r"[^/]+:\d+/?\s*", value):
+        value = f"http://{text(value)}"
     server = network.http_server(value, example)
     if network.url_parts(server).port is None:
         raise InvalidValue("it has no port", example)
@@ -29,19 +33,30 @@ def login(value: Any) -> str:
     return line
 
 
+def entries(value: Any) -> list[str]:
+    """Those of a list, or of a text as in the environment's no_proxy, which may be empty."""
+    lines = (text(item).lower() for item in ([] if value == "" else items(value, _LIST)))
+    return [entry for line in lines for entry in re.findall(r"[^\s,]+", line)]
+
+
+def is_pattern(entry: str) -> bool:
+    """Whether an entry is like `mirrors.*`, which Pigsty's default has. It matches no host."""
+    return re.fullmatch(r"[\w.-]+\*[\w.*-]*", entry) is not None
+
+
 def exempt_hosts(value: Any) -> tuple[str, ...]:
     """Domains, IP addresses and networks: canonical, sorted and without duplicates."""
-    fix = 'write a list without schemes and ports, such as [example.com, "10.0.0.0/8"]'
     if network.may_hold_login(value):
-        raise InvalidValue("it has an @", fix)
+        raise InvalidValue("it has an @", _LIST)
     hosts = set()
-    for entry in (text(item).lower() for item in items(value, fix)):
+    for entry in (each for each in entries(value) if not is_pattern(each)):
         try:
-            hosts.add(str(ipaddress.ip_network(entry, strict=False)))
+            hosts.add(str(ipaddress.ip_network(network.bare(entry), strict=False)))
         except ValueError:
             domain = re.fullmatch(r"(?:\*?\.)?((?:[\w-]+\.)*[a-z][\w-]*)\.?", entry, re.ASCII)
             if not domain:
                 problem = f"{shown(entry)} is not a domain, an IP address or a network"
-                raise InvalidValue(problem, fix) from None
+                raise InvalidValue(problem, _LIST) from None
             hosts.add(domain[1])
-    return tuple(sorted(hosts))
+    fix = "name only the mirror and the S3 endpoints, or their domains and networks"
+    return fitting("--no-proxy", sorted(hosts), fix)

@@ -39,7 +39,16 @@ _UNITS: Final = MappingProxyType(
     }
 )
 _INTERVALS: Final = MappingProxyType(
-    {"hourly": "1h", "daily": "1d", "weekly": "1w", "never": "0", "off": "0", "false": "0"}
+    {
+        "hourly": "1h",
+        "daily": "1d",
+        "weekly": "1w",
+        "never": "0",
+        "off": "0",
+        "false": "0",
+        "no": "0",
+        "disabled": "0",
+    }
 )
 _NUMBER: Final = r"[0-9]{1,19}(?:\.[0-9]{1,9})?"
 _PART: Final = re.compile(rf"({_NUMBER})\s?([^\W\d_]{{1,12}})\s?")

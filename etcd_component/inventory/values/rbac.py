@@ -6,8 +6,10 @@ from typing import Any, Final
 from etcd_component.advice.text import Text
 from etcd_component.inventory.values import (
     boolean,
+    digits_as_text,
     is_list,
     items,
+    means,
     not_from_date,
     not_text,
     shown,
@@ -16,7 +18,6 @@ from etcd_component.inventory.values import (
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.settings import PREPARE
-from etcd_component.model.text import trimmed
 from etcd_component.model.words import OMIT
 
 MAX_PASSWORD_BYTES: Final = 72
@@ -66,7 +67,8 @@ def entry_name(value: Any) -> str:
 def names(value: Any) -> tuple[str, ...]:
     """A list of unique names, sorted."""
     fix = "write a list, such as [app]"
-    if not all(isinstance(name, str) for name in items(value, fix)):
+    value = [*map(digits_as_text, items(value, fix))]
+    if not all(isinstance(name, str) for name in value):
         raise InvalidValue(f"{shown(value)} is not a list of text", fix)
     if len(set(value)) < len(value):
         raise InvalidValue(f"{shown(value)} has a duplicate name", "write each name once")
@@ -83,7 +85,7 @@ def key(value: Any) -> str:
 
 def prefix(value: Any) -> str:
     """A prefix of keys in etcd; empty for all keys."""
-    if not isinstance(value, str):
+    if not isinstance(value := digits_as_text(value), str):
         raise not_text(value)
     if not value.isprintable():
         raise InvalidValue(f"{shown(value)} has non-printable characters", "use printable ones")
@@ -132,7 +134,7 @@ def directory(value: Any) -> str:
 
 def cert_logins(value: Any) -> bool | str:
     """True, false or `prepare`."""
-    if isinstance(value, str) and trimmed(value).lower() == PREPARE:
+    if means(value, PREPARE):
         return PREPARE
     try:
         return boolean(value)

@@ -133,7 +133,7 @@ def test_the_stack_overrides_the_site_file(load_stack: Load) -> None:
         (HOST | {"listen": "127.0.0.1:70000"}, "70000 is not between 1 and 65535"),
         (HOST | {"listen": "127.0.0.1:8880"}, "vmalert uses port 8880; choose another port"),
         (HOST | {"data": "/etc/etcd-monitor"}, "etcd:etcd_monitor.data:"),
-        (HOST | {"alertmanager": "http://10.10.10.30:9093"}, "is not a list"),
+        (HOST | {"alertmanager": True}, "is not a list"),
         (HOST | {"alertmanager": ["10.10.10.30:9093"]}, "is not the URL of an Alertmanager"),
         (HOST | {"alertmanagers": []}, "unknown field; did you mean alertmanager?"),
         (HOST | {"host": "10.10.10"}, "etcd:etcd_monitor.host:"),

@@ -49,7 +49,7 @@ def test_further_names_are_canonical_and_a_hosts_list_replaces_the_clusters(clus
 @pytest.mark.parametrize(
     ("name", "value", "problem"),
     [
-        ("etcd_cert_names", "a.example", "is not a list"),
+        ("etcd_cert_names", {"a": "b"}, "is not a list"),
         ("etcd_cert_names", ["a.example:2379"], "has a port"),
         ("etcd_cert_names", ["a b"], "neither an IP address nor a DNS name"),
         ("etcd_listen_address", "a.example", "is not an IP address"),

@@ -96,9 +96,9 @@ def test_the_example_stack_file_has_the_default_values(load_stack: Load) -> None
     hosts = {
         host: {"etcd_seq": line["etcd_seq"]} for host, line in configured["etcd"]["hosts"].items()
     }
-    (example,) = load_stack({**STACK, "inventory": configured}).clusters
-    (default,) = load_stack({**STACK, "inventory": {"etcd": {"hosts": hosts}}}).clusters
-    assert example == default
+    example = load_stack({**STACK, "inventory": configured})
+    default = load_stack({**STACK, "inventory": {"etcd": {"hosts": hosts}}})
+    assert (example.clusters, example.warnings) == (default.clusters, default.warnings)
 
 
 @pytest.mark.parametrize(

@@ -214,7 +214,7 @@ def test_feature_gates_are_merged_and_duplicates_refused() -> None:
         ("3.6", "initial-cluster", "a=b", "derived from the members"),
         ("3.6", "force-new-cluster", True, "remove all other members"),
         ("3.6", "corrupt-check-time", "often", "is not a duration"),
-        ("3.6", "log-outputs", "stderr", "is not a list"),
+        ("3.6", "log-outputs", True, "is not a list"),
         ("3.6", "log-outputs", ["stderr", 1], "is not a list of text"),
         ("3.6", "logger", True, "is not text"),
         ("3.6", "socket-options", "reuse", "not a mapping"),

@@ -1,0 +1,78 @@
+"""Variables with which Pigsty, kubespray, Autobase and common roles set what a parameter sets here.
+
+They are read and inherited like parameters, but only to warn that they have no effect.
+"""
+
+from typing import Final
+
+from etcd_component.inventory.schema.parameters import PARAMETERS
+
+ADDRESSES: Final = (
+    *("ip", "bind_address", "access_ip", "ip6", "access_ip6"),
+    *(
+        f"{network}_{noun}"
+        for network in ("private", "internal", "node", "host", "local", "lan", "peer", "advertise")
+        for noun in ("ip", "ipv4", "ipv6", "address", "addr", "ip_address", "ipv4_address")
+    ),
+    *("bind_ip", "bind_addr", "listen_ip", "listen_address", "ip_address", "ipv4", "ipv6"),
+)
+"""Those with the address of a member."""
+
+_COMMON: Final = frozenset({
+    *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
+    *("users", "roles", "auth", "log_level", "listen_address"),
+})  # fmt: skip
+"""Parameters without `etcd_` that other programs use, even beside ours."""
+WITHOUT_PREFIX: Final = (
+    frozenset(name.removeprefix("etcd_") for name in PARAMETERS if name.startswith("etcd_"))
+    - _COMMON
+)
+AMBIGUOUS: Final = frozenset({
+    *("root_password", "backup", "restore", "repair", "clients", "quota", "ca_cert", "ca_key"),
+    *("archive_url", "archive_file", "archive_sha256", "auth_token", "exporter_port"),
+})  # fmt: skip
+"""These count only on a member or in its cluster's group. Other groups have them for others."""
+PLACES: Final = ("region", "site", "location", "datacenter", "data_center", "dc", "room")
+"""These name zones only if members differ in them. Pigsty's `region` chooses a mirror."""
+
+
+def _of_environment(*names: str) -> tuple[str, ...]:
+    places = ("", "proxy_env.", "proxy_environment.", "environment.")
+    return tuple(
+        place + each for place in places for name in names for each in (name, name.upper())
+    )
+
+
+_OTHER_NAMES: Final = {
+    "etcd_zone": (
+        *("availability_zone", "az", "rack", "rack_id", "failure_domain", "fault_domain"),
+        *("node_zone", "placement.availability_zone", "node_labels.topology.kubernetes.io/zone"),
+        *PLACES,
+    ),
+    "etcd_proxy": (*_of_environment("https_proxy", "http_proxy", "all_proxy"), "proxy_url"),
+    "etcd_no_proxy": (*_of_environment("no_proxy"), "additional_no_proxy"),
+    "etcd_archive_url": ("files_repo", "github_url"),
+    "etcd_arch": ("host_architecture", "image_arch"),
+    "etcd_cert_days": ("cert_validity", "certificates_duration", "tls_cert_valid_days"),
+    "etcd_ca_cert": ("ca_create", "ca_method"),
+    "etcd_safeguard": ("dcs_safeguard",),
+    "etcd_adopt": ("dcs_exists",),
+}
+PARAMETER_OF: Final = {
+    **{name: f"etcd_{name}" for name in sorted(WITHOUT_PREFIX)},
+    **{path: parameter for parameter, paths in _OTHER_NAMES.items() for path in paths},
+}
+"""By variable, or by `VARIABLE.KEY` for an entry of a mapping."""
+
+DEFAULTS: Final = {
+    "cert_validity": ("7300d",),
+    "certificates_duration": ("36500",),
+    "tls_cert_valid_days": ("3650",),
+    "ca_create": ("true", "yes"),
+    "ca_method": ("create", "recreate"),
+    "dcs_exists": ("false", "no"),
+    "github_url": ("https://github.com",),
+}
+"""The values in the tools' own samples, which ask for nothing."""
+
+NAMES: Final = frozenset([*ADDRESSES, *(path.partition(".")[0] for path in PARAMETER_OF)])
