@@ -57,9 +57,13 @@ def test_rule_names_are_unique() -> None:
         assert len(names) == len(set(names))
 
 
-def test_alertmanager_accepts_the_documented_configuration(programs: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("with_chat", [False, True])
+def test_alertmanager_accepts_the_documented_configuration(programs, tmp_path, with_chat):
     page = (ROOT / "docs/monitoring/notifications.md").read_text(encoding="utf-8")
     (config,) = re.findall(r"```yaml\n(global:\n.*?)```", page, re.DOTALL)
+    if with_chat:
+        routes, receiver = re.findall(r"```yaml\n(  (?:routes|- name):.*?)```", page, re.DOTALL)
+        config = config.replace("\nroute:\n", f"\nroute:\n{routes}") + receiver
     file = tmp_path / "alertmanager.yml"
     file.write_text(config)
     result = subprocess.run(
