@@ -141,7 +141,7 @@ def string(read: Reader, text: str, **more: Any) -> ValueType:
 def list_of(read: Reader, text: str, **more: Any) -> ValueType:
     """A list; `more` are further keywords of its JSON Schema, such as `items` if not text."""
     schema = {"type": "array", "items": {"type": "string"}, **more}
-    spellings = (
+    spellings: dict[str, Any] = (
         {"anyOf": [{"type": "string"}, more["items"]]} if "items" in more else {"type": "string"}
     )
     return ValueType(read, text, schema, list, spellings=spellings)

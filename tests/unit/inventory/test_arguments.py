@@ -331,3 +331,9 @@ def test_no_value_causes_a_traceback(shape, environ):
             else:
                 values = {"nodes": [node()], **AROUND[shape.name](part)}
                 load_arguments("etcd", values, environ, previous=stack_of(NEW), offline=True)
+
+
+def test_arguments_take_the_spellings_of_an_inventory(load):
+    read = {"permission": "read", "key": "/a"}
+    usual = load(zone="1", no_proxy=["a.io", "b.io"], cert_names=["a.io"], roles={"a": [read]})
+    assert load(zone=1.0, no_proxy="a.io,b.io", cert_names="a.io", roles={"a": read}) == usual
