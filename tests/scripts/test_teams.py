@@ -15,6 +15,7 @@ from tests.live.readme import missing_output, script, steps
 from tests.scripts.conftest import ROOT, put_program
 
 PAGE = "".join((ROOT / f"docs/plan/{name}.md").read_text() for name in ("sizing", "teams", "state"))
+PAGE = PAGE.replace("/my-etcd/", "/etcd/")
 WORKFLOW = ".github/workflows/etcd.yml"
 PROGRAM = """\
 import pulumi
@@ -51,7 +52,10 @@ class Person:
             "PULUMI_CONFIG_PASSPHRASE": "correct horse battery staple",
             "PULUMI_SKIP_CONFIRMATIONS": "true",
         }
-        self.shell("pulumi login file://$HOME/etcd-state")
+        # As `etcd-cluster init` records it.
+        project = self.checkout / "Pulumi.yaml"
+        settings = project.read_text().partition("\nbackend:")[0]
+        project.write_text(f'{settings}\nbackend:\n  url: "file://{home}/etcd-state"\n')
 
     @classmethod
     def make(cls, home: Path) -> Person:
@@ -119,9 +123,8 @@ def test_every_command_of_the_page_works(person: Person) -> None:
 
     assert missing_output(after, output) == []
     assert not lock.exists()
-    # The state has moved with its secrets.
-    new = {"PULUMI_BACKEND_URL": f"file://{person.home}/etcd-state-new"}
-    shown = person.shell("pulumi stack output --stack prod --json --show-secrets", **new)
+    # The state has moved with its secrets, and the project finds it in a new shell.
+    shown = person.shell("pulumi stack output --json --show-secrets")
     assert json.loads(shown[shown.index("{") :]) == {"version": "1", "password": "only-for-a-test"}
     old = {"PULUMI_BACKEND_URL": f"file://{person.home}/etcd-state"}
     assert "prod" not in person.shell("pulumi stack ls", **old)
@@ -133,7 +136,7 @@ def test_an_earlier_state_can_be_restored(person: Person) -> None:
     person.environment["PULUMI_DIY_BACKEND_ZSTD"] = "true"
     person.up("2")
     person.up("3")
-    back = PAGE[PAGE.index("## Back to an earlier state") : PAGE.index("## Moving")]
+    back = PAGE[PAGE.index("## Back to an earlier state") : PAGE.index("## Change the")]
     # The page takes the newest state of the history, this test the one before it.
     typed = script(steps(back)).replace("tail -n 1", "tail -n 2 | head -n 1")
     shown = person.shell(f"{typed}\npulumi stack output --stack prod version")
@@ -149,7 +152,8 @@ def test_the_pipeline_previews_and_updates(person: Person) -> None:
     for name, shown in (("preview", "~ input"), ("up", "[diff: ~input]")):
         assert {"PULUMI_BACKEND_URL", "PULUMI_CONFIG_PASSPHRASE"} == set(jobs[name]["env"])
         person.shell("pulumi config set --stack prod version 3", **secrets)
-        typed = "\n".join(step["run"] for step in jobs[name]["steps"] if "run" in step)
+        # The earlier steps fetch the project and its packages, which this one has.
+        typed = jobs[name]["steps"][-1]["run"]
         assert shown in person.shell(typed, **secrets)
     person.shell("pulumi preview --stack prod --expect-no-changes", **secrets)
 
