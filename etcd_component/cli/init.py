@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import shutil
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -61,7 +62,8 @@ def run(
         terminal.say("", f"init: interrupted. {_way_on(blueprint, answers)}")
         raise KeyboardInterrupt from None
     except (ReportedError, OSError) as error:
-        terminal.say("", f"init: {error}", "", _way_on(blueprint, answers))
+        terminal.paragraphs("", f"init: {error}", stream=sys.stderr)
+        terminal.say("", _way_on(blueprint, answers))
         return 1
     return 0
 

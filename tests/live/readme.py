@@ -109,7 +109,9 @@ def follow(todo: list[Step], checkout: Path, environment: Mapping[str, str]) -> 
     )
     failed = f"\n{todo[result.returncode - 1].command}" if result.returncode else ""
     assert not failed, f"{failed}\n{result.stdout[-6000:]}"
-    assert missing_output(todo, result.stdout) == []
+    print(result.stdout)
+    missing = missing_output(todo, result.stdout)
+    assert not missing, "\n".join(["a page shows lines that were not printed:", *missing])
 
 
 def copy_checkout(checkout: Path) -> Path:

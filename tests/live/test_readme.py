@@ -98,7 +98,7 @@ def test_from_a_git_url_init_goes_on_after_each_mishap(nodes, user):
     config = user.home / ".ssh/config"
     jump = f"Host gate\nHostName {address}\nHostKeyAlias gate\nHost {address}\nProxyJump gate\n"
     config.write_text(f"{jump}Port 23\n")
-    assert "start the machine" in user.types(again, UNLOCK, (TRUST, "y"), status=1)
+    assert f"[{address}]:23: " in user.types(again, UNLOCK, (TRUST, "y"), status=1)
     config.write_text(jump)
     assert "preflight passed" in user.types(f"{again} --host-key {fingerprint}", UNLOCK)
     config.unlink()

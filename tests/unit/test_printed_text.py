@@ -173,7 +173,10 @@ def test_nothing_prints_past_the_filter(having):
     assert having(r"\.verbatim\(") == {
         f"cli/{name}.py" for name in ("etcdctl", "inspect", "outputs", "status")
     }
-    assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {"resources/display.py"}
+    assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
+        "resources/display.py",
+        "cli/setup/files.py",  # The program that it writes passes on the refusal of display.py.
+    }
 
 
 def test_there_is_no_second_filter(having):

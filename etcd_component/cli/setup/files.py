@@ -105,7 +105,7 @@ class Blueprint:
             "Pulumi.yaml": _PROJECT.format(name=json.dumps(name)),
             "__main__.py": _typed(nodes, user, key) if self.typed else _FROM_INVENTORY,
             "requirements.txt": _requirements(self.source or installation.source()),
-            self.stack_file: re.sub(r":\n +(etcd_seq: \d+)", r": { \1 }", settings),
+            self.stack_file: re.sub(r":\n +(\w+_seq: \d+)", r": { \1 }", settings),
         }
         _write(self.folder, files)
         terminal.show(f"Wrote {', '.join(files)}.")
