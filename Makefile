@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
+export MONITOR SECRETS JSON DIFF NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -41,8 +41,8 @@ env: ## print what a shell needs for `pulumi` and `etcd-cluster`, to be used as:
 preflight: ## check all machines before `up`; changes nothing
 	@$(run)
 
-preview: ## what `up` would change
-	@$(run)
+preview: ## what `up` would change; DIFF=1 adds the changed lines
+	@$(run) $(call flag,DIFF,--diff)
 
 up: ## create or update the clusters, with `pulumi up`
 	@$(run)
