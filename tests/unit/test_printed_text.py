@@ -170,8 +170,9 @@ def test_nothing_prints_past_the_filter(having):
         "resources/provider.py",
         "ssh/host_keys.py",
     }
-    assert having(r"\.verbatim\(") == {
-        f"cli/{name}.py" for name in ("etcdctl", "inspect", "outputs", "status")
+    assert having(r"(?<!def )\bverbatim\(") == {
+        f"cli/{name}.py"
+        for name in ("completion", "etcdctl", "help", "inspect", "outputs", "status")
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
         "resources/display.py",
