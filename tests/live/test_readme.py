@@ -33,6 +33,7 @@ class Newcomer:
         given = user_environment(lab, home, etcdctl.parent)
         path = [each for each in engine_environment()["PATH"].split(":") if ".venv" not in each]
         unset = ("PULUMI_CONFIG", "PULUMI_OPTION", "PULUMI_SKIP_CONFIRM", "XDG_", "PYTHON")
+        unset += ("PULUMI_PYTHON_CMD", "VIRTUAL_ENV")
         unset += ("COLUMNS",)  # pytest's readline exports 80, and a status would omit columns.
         self.environment = {name: given[name] for name in given if not name.startswith(unset)} | {
             "PATH": ":".join([f"{home}/.local/bin", *path, str(etcdctl.parent)]),
@@ -41,9 +42,8 @@ class Newcomer:
             "UV_SYSTEM_CERTS": "true",
         }
         if given.get("PULUMI_HOME", "").endswith(".pulumi-home"):
-            # An engine that was built here has stand-ins, and its host ignores `virtualenv`.
+            # An engine that was built here has stand-ins.
             shutil.copytree(Path(given["PULUMI_HOME"], "plugins"), home / ".pulumi/plugins")
-            self.environment["PULUMI_PYTHON_CMD"] = str(self.project / "venv/bin/python")
 
     def types(self, line, *answers, status=0):
         return converse(line, answers, self.home, self.environment, status)
