@@ -298,5 +298,5 @@ def test_claim_has_the_monitor_require_the_disk_behind_a_link(machine, tmp_path,
     monkeypatch.setattr(monitor_claim.install_program, "install", lambda _: None)
     monkeypatch.setattr(data_disk, "drop_in", lambda: tmp_path / "drop-in")
     options = SimpleNamespace(owner="ours", data=str(tmp_path / "data"))
-    monitor_claim.run(SimpleNamespace(options=options))
+    monitor_claim.run(SimpleNamespace(options=options, result=SimpleNamespace()))
     assert f'"{tmp_path}/a disk/etcd"' in data_disk.drop_in().read_text()
