@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 _HISTOGRAM = "etcd_disk_wal_fsync_duration_seconds"
 _LONGEST, _ENOUGH = 4.5, 2.0
 """Seconds of watching at most, and those after which slow flushes, or none at all, are certain."""
+_OVERTIME = 1.5
+"""Further seconds for a first flush that has begun late, as in an election."""
 _ANSWER, _PAUSE = 1.0, 0.2
 
 
@@ -35,14 +37,19 @@ def look(target: Target) -> Flushes:
         return Flushes()
     log, calls = _Log(target), _Calls(unit.main_pid)
     count, seconds, begun = 0, 0.0, time.monotonic()
-    while seconds < _ENOUGH and time.monotonic() - begun < _LONGEST:
-        more, took = log.flush() if unit.is_active else (0, 0.0)
+    limit, is_flushing, is_idle = _LONGEST, False, True
+    while seconds < _ENOUGH and time.monotonic() - begun < limit:
+        more, took = log.flush(is_under_way=is_flushing) if unit.is_active else (0, 0.0)
         if more and took / more < SLOW_FLUSH:
             return Flushes(more, took)
         count, seconds = count + more, seconds + took
-        is_idle = not calls.sample() and not count
-        if is_idle and (not unit.is_active or time.monotonic() - begun >= _ENOUGH):
+        is_flushing = calls.sample()
+        # A flush that has just ended is in neither source, so one that was seen still counts.
+        is_idle = is_idle and not is_flushing and not count
+        if not (unit.is_active or is_flushing) or (is_idle and time.monotonic() - begun >= _ENOUGH):
             break
+        is_undecided = is_flushing and not count and calls.longest < _ENOUGH
+        limit = _LONGEST + _OVERTIME if is_undecided else _LONGEST
         if not more:
             time.sleep(_PAUSE)
     return Flushes(count, seconds, calls.longest)
@@ -54,21 +61,20 @@ class _Log:
     def __init__(self, target: Target) -> None:
         self._target, self._client = target, Client(target.paths.pki, _ANSWER)
         self._metrics = ""
-        self._awaits_flush = False
 
-    def flush(self) -> tuple[int, float]:
+    def flush(self, *, is_under_way: bool) -> tuple[int, float]:
         """Cause a flush. Returns the number and the seconds of those since the last call."""
         before = self._metrics or self._client.metrics(self._target.client_url)
         if not before:
             return 0, 0.0
-        if not self._awaits_flush:
+        # An earlier request may have been lost, in an election or on a busy machine.
+        if not is_under_way:
             self._append(is_learner=bool(metric_in(before, "etcd_server_is_learner")))
         self._metrics = self._client.metrics(self._target.client_url) or before
         count, seconds = (
             (metric_in(self._metrics, name) or 0) - (metric_in(before, name) or 0)
             for name in (f"{_HISTOGRAM}_count", f"{_HISTOGRAM}_sum")
         )
-        self._awaits_flush = count <= 0
         # The counters fall if etcd has restarted in between.
         return (int(count), seconds) if count > 0 else (0, 0.0)
 

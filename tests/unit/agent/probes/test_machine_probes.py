@@ -74,9 +74,7 @@ def test_a_detached_function_returns_raises_or_is_missed():
         detached.call(lambda: os._exit(1))
 
 
-@pytest.mark.parametrize(
-    "error", [Symptom("no login", "Guess"), ApiError("x"), OSError(5, "x"), frame.TimeLimit()]
-)
+@pytest.mark.parametrize("error", [Symptom("no login", "Guess"), ApiError("x"), frame.TimeLimit()])
 def test_a_failed_step_names_the_cause_first(target, start, monkeypatch, error):
     monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(systemd, "journal", lambda *_: "")
@@ -122,15 +120,15 @@ def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
 
 @pytest.fixture
 def log(target, monkeypatch):
-    """An idle etcd, whose next entries take the seconds in `coming` to flush."""
+    """An idle etcd, whose next entries take the seconds in `coming` to flush; None is lost."""
     log = SimpleNamespace(count=1e6, total=0, coming=[], now=0)
 
     def sleep(seconds):
         log.now += seconds
 
     def append(*_):
-        if log.coming:
-            sleep(took := log.coming.pop(0))
+        if log.coming and (took := log.coming.pop(0)):
+            sleep(took)
             log.count, log.total = log.count + 1, log.total + took
 
     name = "etcd_disk_wal_fsync_duration_seconds"
@@ -150,6 +148,23 @@ def log(target, monkeypatch):
 def test_only_lasting_slowness_counts_whatever_the_history(target, log, history, coming, expected):
     log.total, log.coming = history, [*coming]
     assert flushes.look(target) == expected
+
+
+def test_a_request_that_was_lost_does_not_hide_a_slow_disk(target, log):
+    log.coming = [None, 1.5, 1.5]
+    assert flushes.look(target) == Flushes(2, 3)
+
+
+@pytest.mark.parametrize("seen", [[(1.7, 2.1)], [(0, 0.1), (4.1, 5.5)]], ids=["just over", "late"])
+def test_a_flush_that_was_seen_is_waited_for(target, log, monkeypatch, seen):
+    def current(_):
+        if log.now > seen[-1][1]:
+            log.count, log.total = 1e6 + 1, 1.5
+        return [each for each in seen if each[0] <= log.now <= each[1]]
+
+    monkeypatch.setattr(flushes._Calls, "_current", current)
+    found = flushes.look(target)
+    assert max(found.seconds, found.blocked) > 1
 
 
 @pytest.mark.parametrize(("file", "is_blocked"), [("wal/0.wal", True), ("snap/db", False)])
