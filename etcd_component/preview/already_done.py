@@ -5,10 +5,11 @@ The state is behind after an older one was imported, or after an update was kill
 
 import hashlib
 from collections.abc import Iterator
+from dataclasses import replace
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import trust
-from etcd_component.plan.changes import member_files, planned_changes
+from etcd_component.plan.changes import PlannedChanges, member_files, planned_changes
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.cluster import ClusterRecord
@@ -30,6 +31,12 @@ def up_to_date(previous: ClusterRecord, cluster: Cluster, report: Report) -> lis
         for each in cluster.present
         if each.name in facts and _is_current(previous, cluster, each, facts[each.name])
     ]
+
+
+def remaining(previous: ClusterRecord, cluster: Cluster, report: Report) -> PlannedChanges:
+    """The planned changes without the restarts that are over, which no gate can refuse."""
+    step, over = planned_changes(previous, cluster), up_to_date(previous, cluster, report)
+    return replace(step, restarts=[name for name in step.restarts if name not in over])
 
 
 def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterator[str]:

@@ -32,7 +32,6 @@ from etcd_component.plan import (
     requests,
     revocations,
 )
-from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import NOT_ASKED
 from etcd_component.plan.removals import refusals as removal_refusals
@@ -173,7 +172,8 @@ class UpdateReview:
             # Members that move were asked at their former addresses.
             if not moves.unfinished(record, cluster):
                 asked = [each.operation for each in requests.asked(record, cluster)]
-                for text in warnings(report, planned_changes(record, cluster), asked):
+                step = already_done.remaining(record, cluster, report)
+                for text in warnings(report, step, asked):
                     self._warn(text)
                 if remark := already_done.remark(record, cluster, report):
                     display.info(self._words(remark))

@@ -41,6 +41,7 @@ from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.io import files
 from etcd_component.shared.members.divergence import History
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -68,9 +69,11 @@ class Client:
         return self._connections[url]
 
     def is_forwarded(self, url: str) -> bool:
-        """Whether this is the member's own URL, with an address that is not on its machine."""
-        parts, configuration = urlsplit(url), files.read_text(self._configuration)
-        return bool(own_address.instead(configuration, parts.hostname, parts.port))
+        """Whether this URL has the member's own address, and that is not on its machine."""
+        configuration = files.read_text(self._configuration)
+        # Until its restart, the member may have another port than its configuration.
+        port = urlsplit(value_in(configuration, "initial-advertise-peer-urls")).port
+        return bool(own_address.instead(configuration, urlsplit(url).hostname, port))
 
     def fault(self) -> str:
         """Why no connection is possible: the certificate is unusable; empty if it is usable."""

@@ -23,7 +23,9 @@ def objection(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -
     announces a new peer port before it listens there. TLS does not count: a restart may be what
     loads the right CA.
     """
-    blocked = [each for each in found if each.outcome in links.BLOCKED or each.loses_large_packets]
+    # Without a listener no segment size is agreed, so TCP may never send the packets that are lost.
+    tried = [each for each in found if each.outcome != links.REFUSED]
+    blocked = [each for each in tried if each.outcome in links.BLOCKED or each.loses_large_packets]
     refused = [each for each in found if each.outcome == links.REFUSED and each.name != name]
     reached = {name, *(each.name for each in found if each not in (*blocked, *refused))}
     if len(reached) < quorum(voters):

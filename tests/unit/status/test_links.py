@@ -1,15 +1,20 @@
 """What the links between the nodes show, in the status and to a node alone."""
 
+import asyncio
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
+from etcd_component import render
+from etcd_component.resources import review
 from etcd_component.shared.diagnosis import links, way_back
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
+from tests.unit.exported import stack_of
 from tests.unit.preview.test_gates import RESTARTED, observation, predict, previous, state
 from tests.unit.status.test_status import plain_certificates, with_facts, with_status
 
@@ -145,3 +150,28 @@ def test_preview_predicts_the_refused_restart(observation, predict):
 def test_restart_needs_all_links_and_a_cure_a_quorum(outcomes, is_cure, restarts):
     found = [link(seq, outcome=each) for seq, each in enumerate(outcomes, 2)]
     assert (not way_back.objection("etcd-1", found, 3, is_cure=is_cure)) is restarts
+
+
+def test_large_packets_to_a_port_without_a_listener_stop_no_restart():
+    found = [link(2), link(3, outcome=links.REFUSED, loses_large_packets=True)]
+    assert not way_back.objection("etcd-1", found, 3, is_cure=False)
+
+
+@pytest.mark.parametrize(("done", "is_refused"), [((1,), True), ((1, 2), False)])
+def test_preview_predicts_no_refusal_of_a_restart_that_is_over(
+    observation, previous, monkeypatch, done, is_refused
+):
+    faults = failing("13 23", links.REJECTED)
+    observation = seen(observation, faults)
+    for seq in done:
+        settings = render.etcd_config(RESTARTED, RESTARTED.instances[seq - 1])
+        observation = with_facts(
+            observation, seq, settings=settings, readings=readings(seq, faults)
+        )
+    monkeypatch.setattr(review, "display", Mock())
+    update = Mock(configuration=Mock(clusters=[RESTARTED]), _previous=stack_of(previous))
+    observer = Mock(reports=lambda: [analyze(observation)], problem="")
+    asyncio.run(review.UpdateReview._warn_of_drift(update, observer, None))
+    warnings = str(update._warn.call_args_list)
+    assert "cannot reach etcd-3 on port 2380" in warnings
+    assert ("would refuse" in warnings) is is_refused

@@ -131,3 +131,15 @@ def test_failed_login_of_a_member_that_is_cut_off_names_the_cut(etcd, monkeypatc
         etcd.run("place-leader")
     message = survey.explain(etcd.instance.paths, "", raised.value.problem)
     assert "etcd-1 is cut off from its peers" in message
+
+
+@pytest.mark.parametrize("port", [2380, 2390])
+def test_own_address_behind_a_nat_is_not_dialled_on_any_port(etcd, monkeypatch, no_links, port):
+    etcd.paths.configuration.write_text(
+        "initial-advertise-peer-urls: https://10.0.0.1:2390\n"
+        "listen-peer-urls: https://0.0.0.0:2390\n"
+    )
+    monkeypatch.setattr(client.own_address, "_is_here", lambda _: False)
+    monkeypatch.setattr(link, "to_peer_port", lambda peer, _: links.Link(peer.name, "", port, ""))
+    peers = [Peer(f"etcd-{n}", f"https://10.0.0.{n}:{port}") for n in (1, 2)]
+    assert [each.name for each in no_links.links_to(etcd.paths, peers)] == ["etcd-2"]
