@@ -19,7 +19,7 @@ from etcd_component.agent.member import attempt, data_owner
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import Scope, Symptom
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.verdict import Refuse
 
@@ -76,8 +76,8 @@ def _decide(
     while True:
         decision = joining.decide(seen)
         if isinstance(decision, Refuse):
-            lacks_peers = seen.reports and seen.reports.unreachable
-            raise Symptom(decision.reason) if lacks_peers else Refusal(decision.reason)
+            lacks_peers, reason = seen.reports and seen.reports.unreachable, decision.reason
+            raise Symptom(reason, scope=Scope.NETWORK) if lacks_peers else Refusal(reason)
         if decision is Step.WAIT:
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)

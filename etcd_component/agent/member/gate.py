@@ -15,7 +15,7 @@ from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import Scope, Symptom
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
@@ -92,7 +92,11 @@ def pass_gate(
         up=UP,
         lost=Edit("etcd_lost", True),
     )
-    raise Symptom(message, decision.ruling.named(fix) if isinstance(decision, LacksVoter) else fix)
+    if not isinstance(decision, LacksVoter):
+        raise Symptom(message, fix)
+    is_silent = any(each.is_voter and each.error for each in view.others or ())
+    scope = Scope.NETWORK if is_silent else Scope.ANY
+    raise Symptom(message, decision.ruling.named(fix), scope=scope)
 
 
 def _view_with_way_back(instance: Instance, session: Session) -> View:
@@ -142,7 +146,7 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
         f" {', '.join(waiting)}"
     )
-    raise Symptom(message, ruling.named("Fix that and run this again"))
+    raise Symptom(message, ruling.named("Fix that and run this again"), scope=Scope.UNKNOWN)
 
 
 def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:

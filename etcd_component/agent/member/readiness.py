@@ -18,6 +18,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import pause_after
 from etcd_component.etcd_api.members import voter_urls
+from etcd_component.shared.diagnosis.symptom import Scope
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.peer import Peer
@@ -202,7 +203,7 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
             details,
         )
     symptom = f"{instance.name} does not become ready: " + reason
-    if explained := survey.explain(instance.paths, run.options.peers, symptom):
+    if explained := survey.explain(instance.paths, run.options.peers, symptom, Scope.START):
         refuse(explained, details)
     cause = f" ({last_crash.text})" if last_crash else ""
     fix = "Fix that and run `pulumi up` again"

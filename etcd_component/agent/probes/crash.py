@@ -39,6 +39,7 @@ _DATA = re.compile(
     r"|file size too small|backend|database|input/output error|permanently removed|another member"
     r"|cluster ID mismatch|nil pointer|revision|unmarshal|proto:|^fenced: "
 )
+_NETWORK = re.compile("cannot assign requested address|no such host")
 _RUNS = re.compile(r"ready to serve client requests|^Started ")
 _NEXT = re.compile(r"^(Starting|Stopped) ")
 _FATAL = re.compile(r'"level":"(fatal|panic)"')
@@ -71,6 +72,11 @@ class Crash:
         if self.is_disk_full or _MACHINE.search(self.text):
             return MACHINE
         return DATA if _DATA.search(self.text) else UNKNOWN
+
+    @property
+    def is_local(self) -> bool:
+        """Whether it is known that no repair of the network would end it."""
+        return self.kind in {DATA, MACHINE} and not _NETWORK.search(self.text)
 
     def __bool__(self) -> bool:
         return bool(self.text)

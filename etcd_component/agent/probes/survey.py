@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.probes import (
     clock,
+    crash,
     data_disk,
     ending,
     etcd_process,
@@ -17,7 +19,9 @@ from etcd_component.agent.probes import (
 from etcd_component.agent.probes.target import Target
 from etcd_component.shared.diagnosis.cause import before_symptom
 from etcd_component.shared.diagnosis.causes import diagnose
+from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.readings import Readings
+from etcd_component.shared.diagnosis.symptom import Scope
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -53,18 +57,23 @@ def take(target: Target) -> Readings:
     return Readings(unknown=unknown, **results)
 
 
-def causes(target: Target) -> list[Cause]:
-    """What this node alone can tell to be wrong."""
-    return diagnose({target.name: take(target)})
+def causes(target: Target, scope: Scope) -> list[Cause]:
+    """What this node alone can tell to be wrong within that scope."""
+    seen = take(target)
+    if scope is Scope.NETWORK:
+        seen = Readings(network=seen.network)
+    elif scope is Scope.START and crash.Crash(seen.ending.last_words).is_local:
+        seen = replace(seen, network=Network())
+    return diagnose({target.name: seen})
 
 
-def explain(paths: Paths, peers: str, symptom: str) -> str:
+def explain(paths: Paths, peers: str, symptom: str, scope: Scope = Scope.ANY) -> str:
     """The message of a step that has failed with `symptom`; empty if no cause is seen."""
     target = Target.find(paths, peers)
-    found = [cause for cause in causes(target) if not cause.is_note] if target else []
-    return before_symptom(found, symptom) if found else ""
+    found = [cause for cause in causes(target, scope) if not cause.is_note] if target else []
+    return before_symptom(found, symptom, is_certain=scope is not Scope.UNKNOWN) if found else ""
 
 
-def explain_run(run: Run, symptom: str) -> str:
+def explain_run(run: Run, symptom: str, scope: Scope) -> str:
     """The same for the frame."""
-    return explain(run.paths, getattr(run.options, "peers", ""), symptom)
+    return explain(run.paths, getattr(run.options, "peers", ""), symptom, scope)

@@ -15,8 +15,8 @@ from etcd_component.agent.runtime.options import NodeOptions, Options
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
-from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.etcd_api.errors import ApiError, may_pass
+from etcd_component.shared.diagnosis.symptom import Scope, Symptom
 from etcd_component.shared.io import output, write_errors
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.io.printable import printable
@@ -160,19 +160,23 @@ def main(program: Program, argv: Sequence[str]) -> int:
         run = _read(program, argv)
         _execute(run)
     except Refusal as refusal:
-        text = _with_cause(run, refusal.problem) if isinstance(refusal, Symptom) else ""
+        text = (
+            _with_cause(run, refusal.problem, refusal.scope) if isinstance(refusal, Symptom) else ""
+        )
         return _fail(program, text or str(refusal), refusal.details)
     except (Stopped, KeyboardInterrupt):
         text = f"stopped while {output.being_done()}; it is safe to run this again"
         return _fail(program, text)
     except TimeLimit:
         assert run is not None
-        text = _with_cause(run, f"gave up after {run.limit} s while {output.being_done()}")
+        symptom = f"gave up after {run.limit} s while {output.being_done()}"
+        text = _with_cause(run, symptom, Scope.UNKNOWN)
         _fail(program, text or _gave_up(run), program.last_words(run))
         return _TIMED_OUT
     except ApiError as error:
         text = f"failed while {output.being_done()}: " + str(error)
-        return _fail(program, _with_cause(run, text) or text + ". Run this again")
+        scope = Scope.ANY if may_pass(error) else Scope.UNKNOWN
+        return _fail(program, _with_cause(run, text, scope) or text + ". Run this again")
     except BrokenPipeError:
         # The reader closed the pipe.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -182,7 +186,7 @@ def main(program: Program, argv: Sequence[str]) -> int:
         advice = write_errors.advice(path, error.errno)
         where = f" ({error.filename})" if error.filename else ""
         text = f"failed while {output.being_done()}: {error.strerror or error}{where}"
-        return _fail(program, _with_cause(run, text) or f"{text}. {advice} and run this again")
+        return _fail(program, f"{text}. {advice} and run this again")
     return 0
 
 
@@ -267,14 +271,14 @@ def _gave_up(run: Run[Options]) -> str:
     return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
 
 
-def _with_cause(run: Run[Options] | None, symptom: str) -> str:
+def _with_cause(run: Run[Options] | None, symptom: str, scope: Scope) -> str:
     """The message of a failed step whose cause the probes see; otherwise empty."""
     if run is None or not (run.program.explain and run.command.limit):
         return ""
     # The probes have a limit of their own.
     remaining = signal.alarm(0)
     try:
-        return str(_load(run.program.explain)(run, symptom))
+        return str(_load(run.program.explain)(run, symptom, scope))
     except (OSError, Refusal, Stopped, KeyboardInterrupt):
         return ""
     finally:

@@ -46,11 +46,12 @@ def of_member(
     return Cause(key, problem, remedy, name, (name,), trouble)
 
 
-def before_symptom(causes: Sequence[Cause], symptom: str) -> str:
+def before_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:
     """The message of a failed step: the causes, what has failed, and the fix for the causes."""
     return Text(
-        "{causes}. As a result: {symptom}. Fix: {fixes}; then run this again",
+        "{causes}. {link}: {symptom}. Fix: {fixes}; then run this again",
         causes=join(". ", (cause.line for cause in causes)),
+        link="As a result" if is_certain else "Perhaps as a result",
         symptom=symptom,
         fixes=join("; ", dict.fromkeys(cause.remedy for cause in causes)),
     )

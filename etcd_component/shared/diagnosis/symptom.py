@@ -2,13 +2,29 @@
 
 from __future__ import annotations
 
+from enum import Enum
+
 from etcd_component.shared.io.output import Refusal
+
+
+class Scope(Enum):
+    """Which of the causes that a node sees can have led to a failure."""
+
+    ANY = "any"
+    NETWORK = "network"
+    """Another member does not answer, which no fault of this disk or process brings about."""
+    START = "start"
+    """etcd is not ready. The network does not count if etcd fails with an error of its own."""
+    UNKNOWN = "unknown"
+    """The step may have failed for another reason, such as a download that hangs."""
 
 
 class Symptom(Refusal):
     """The frame runs the probes for it. If they show a cause, its remedy replaces `advice`."""
 
-    def __init__(self, problem: str, advice: str = "", details: str = "") -> None:
+    def __init__(
+        self, problem: str, advice: str = "", details: str = "", scope: Scope = Scope.ANY
+    ) -> None:
         """`problem` and `advice` are sentences without their last full stop."""
         super().__init__(problem + ". " + advice if advice else problem, details)
-        self.problem = problem
+        self.problem, self.scope = problem, scope
