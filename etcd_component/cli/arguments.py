@@ -135,14 +135,20 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
 # fmt: on
 
 _STATUSES: Final = {
-    "status": "0 healthy, no drift; 1 problems or drift, but a quorum; 2 no quorum, no answer, or"
-    " never formed",
-    "preflight": "0 all nodes passed; 1 a node failed or was not checked",
-    "inspect": "0 the inventory adopts the cluster; 1 something stands in the way, or the"
-    " inventory is that of a new cluster",
-    "arrived": "0 all members have arrived; 1 not all, or it is not known",
-    "backups": "0 all targets were read; 1 one was not",
+    "status": (
+        "healthy, no drift",
+        "problems or drift, but a quorum",
+        "no quorum, no answer, or never formed",
+    ),
+    "preflight": ("all nodes passed", "a node failed or was not checked"),
+    "inspect": (
+        "the inventory adopts the cluster",
+        "something stands in the way, or the inventory is that of a new cluster",
+    ),
+    "arrived": ("all members have arrived", "not all, or it is not known"),
+    "backups": ("all targets were read", "one was not"),
 }
+"""The meanings of the exit statuses, from 0 on."""
 _PASS_ON: Final = ("preview", "up")
 
 _NARROWEST, _WIDEST = 40, 100
@@ -216,8 +222,10 @@ def _epilog(name: str) -> str:
     if name in _STATUSES:
         has_stack = "stack" in COMMANDS[name][1]
         cause = "the stack cannot be read" if has_stack else "a login is not usable"
-        statuses = [*_STATUSES[name].split("; "), f"3 {cause}, or the command line is wrong"]
-        return "\n".join(["exit status:", *(_filled(s[2:], f"  {s[0]}  ") for s in statuses)])
+        statuses = dict(enumerate(_STATUSES[name]))
+        statuses[UNREADABLE] = f"{cause}, or the command line is wrong"
+        lines = (_filled(meaning, f"  {status}  ") for status, meaning in statuses.items())
+        return "\n".join(["exit status:", *lines])
     return _filled(_PASSED_ON if name in _PASS_ON else _LOADING if name == "completion" else "")
 
 

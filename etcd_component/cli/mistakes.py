@@ -49,7 +49,7 @@ def _nearest(typed: str, known: Collection[str]) -> str | None:
 def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
     """The sentences for a command line that does not begin with a command."""
     typed = words[0].partition("=")[0]
-    advice = {
+    by_word = {
         word: f"Did you mean `etcd-cluster {name}`?"
         for name in (*commands, *_SYNONYMS)
         for word in (name, *_SYNONYMS.get(name, "").split())
@@ -59,14 +59,14 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
             f"To {task}, edit the cluster's configuration and run `pulumi up`."
             f" See `etcd-cluster help {topic}`."
         )
-        advice |= dict.fromkeys(tried.split(), text)
+        by_word |= dict.fromkeys(tried.split(), text)
     # `restart` and `reboot` are no misspelt `restore`.
-    advice |= {word: f"See `etcd-cluster help {word}`." for word in ("restart", "reboot", "logs")}
+    by_word |= {each: f"See `etcd-cluster help {each}`." for each in ("restart", "reboot", "logs")}
     name = typed.lower()
-    parts = (part for part in (name, *name.split("-")) if part in advice)
-    meant = name if name in advice else closest(name, commands) or _nearest(name, advice)
+    parts = (part for part in (name, *name.split("-")) if part in by_word)
+    meant = name if name in by_word else closest(name, commands) or _nearest(name, by_word)
     if meant := meant or next(parts, None):
-        fix = advice[meant]
+        fix = by_word[meant]
     elif later := next((word for word in words if word in commands), None):
         fix = f"The command comes first, as in `etcd-cluster {later}`."
     else:

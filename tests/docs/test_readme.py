@@ -104,8 +104,8 @@ def test_commands_can_be_copied_without_a_prompt(page: Path) -> None:
 
 
 def test_every_task_with_marked_commands_is_run():
-    folders = ("operations", "clients", "monitoring")
-    marked = {page for page in PAGES if page.parent.name in folders and steps(page.read_text())}
+    folders = {ROOT / "docs" / name for name in ("operations", "clients", "monitoring")}
+    marked = {page for page in PAGES if page.parent in folders and steps(page.read_text())}
     assert marked - {ROOT / name for name in TASKS} == set(), "add it to TASKS"
 
 
