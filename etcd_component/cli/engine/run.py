@@ -4,18 +4,20 @@ import contextlib
 import os
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final
 
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.engine import process
 from etcd_component.cli.engine.report import Report
 from etcd_component.cli.setup import dialog, passphrase
+from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
 
 _SHARED: Final = frozenset(
-    {"config", "config-file", "config-path", "message", "parallel", "r", "refresh", "replace"}
+    {"message", "parallel", "r", "refresh", "replace"}
     | {"exclude", "exclude-dependents", "target", "target-dependents", "target-replace"}
     | {"color", "suppress-outputs", "suppress-permalink", "suppress-progress"}
 )
@@ -24,7 +26,7 @@ _NEUTRAL: Final = {
     "up": _SHARED | {"continue-on-error"},
     "destroy": _SHARED | {"continue-on-error"},
 }
-"""Pulumi's options that ask for no other output and no other question."""
+"""Pulumi's options that ask for no other output, question or configuration."""
 _AS_VARIABLES: Final = frozenset(
     {"debug", "diff", "json", "output", "preview-only", "skip-preview", "strict", "yes"}
 )
@@ -39,10 +41,13 @@ def pulumi(command: str, stack: str, *options: str, **flags: bool) -> int:
     Pulumi keeps its own display if an option may concern it, or if it has a question that only it
     can ask. Raises ReportedError.
     """
-    names = {name for name, _ in PulumiCommandLine.parse(["pulumi", *options], {}).flags}
+    given = PulumiCommandLine.parse(["pulumi", *options], {}).flags
+    # Our own options follow these, and must not be taken for a missing value.
+    is_complete = "--" not in options and all(value for _, value in given)
+    names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
     with contextlib.ExitStack() as context:
-        if names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
+        if is_complete and names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
             return _reported(command, stack, options, **flags)
     flags["diff"] = flags.get("diff") or command == "preview"
     chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
@@ -70,10 +75,18 @@ def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
     if provider == "passphrase" and dialog.has_person():
         try:
             context.enter_context(passphrase.provided(stack, None, is_new=False))
+        except passphrase.PaddedError:
+            return False
         except EOFError:
             raise ReportedError(backend.NO_PASSPHRASE) from None
         return True
     return provider not in (None, "passphrase")
+
+
+def _basis(stack: str) -> object:
+    """The configuration and the state, which a single run of Pulumi holds fixed while it asks."""
+    deployment = backend.export_state(stack, secrets=False, any_format=True)["deployment"]
+    return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
 
 
 def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -> int:
@@ -100,6 +113,7 @@ def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -
             # Pulumi refuses this, with an exit status that depends on its version.
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
+        previewed = None if is_confirmed else _basis(stack)
         ending = run(*_PREVIEWS[command], *shared, is_preview=True)
         if ending.status:
             return ending.status
@@ -107,6 +121,11 @@ def _reported(command: str, stack: str, options: Sequence[str], **flags: bool) -
         question = f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
         if ending.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
+        if not is_confirmed and _basis(stack) != previewed:
+            raise ReportedError(
+                f"the configuration or the state of the stack {stack} has changed since the preview"
+                " began, so no changes were made. Run the command again for a new preview"
+            )
     ending = run(command, *options, "--yes", "--skip-preview", is_preview=False)
     if ending.status and ending.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")

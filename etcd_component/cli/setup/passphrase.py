@@ -15,6 +15,10 @@ _VARIABLE = "PULUMI_CONFIG_PASSPHRASE"
 _FLAG = "--passphrase-file FILE, with a file that has the passphrase"
 
 
+class PaddedError(ReportedError):
+    """A typed passphrase begins or ends with a space, which Pulumi would drop from a file."""
+
+
 def is_in_shell() -> bool:
     """Whether Pulumi finds a passphrase without asking."""
     return _VARIABLE in os.environ or bool(os.environ.get(FILE_VARIABLE))
@@ -38,6 +42,10 @@ def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | 
             _save(file, text)
     else:
         text = dialog.ask(f"Passphrase of the stack {stack}:", _FLAG, secret=True).encode()
+        if text != text.strip():
+            raise PaddedError(
+                f"the passphrase begins or ends with a space; if that is right, set {_VARIABLE}"
+            )
     with _readable(text) as name:
         before = os.environ.get(FILE_VARIABLE, "")
         os.environ[FILE_VARIABLE] = name

@@ -115,6 +115,7 @@ def engine(monkeypatch):
     monkeypatch.setattr(terminal, "agrees", lambda _: engine.agrees)
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: {"deployment": {}})
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "")
+    monkeypatch.delenv("PULUMI_SKIP_CONFIRMATIONS", raising=False)
     monkeypatch.setenv("PULUMI_OPTION_PRESERVE_CONFIG", "true")
     return engine
 
@@ -185,3 +186,40 @@ def test_a_missing_login_or_passphrase_is_named(monkeypatch, error, advice):
     monkeypatch.setattr(subprocess, "run", lambda *_, **__: failed)
     with pytest.raises(backend.NoAccessError, match=advice):
         backend.export_state("prod")
+
+
+@pytest.mark.parametrize("command", ["up", "destroy"])
+@pytest.mark.parametrize("changed", ["configuration", "state"])
+def test_a_yes_counts_only_for_what_was_previewed(engine, monkeypatch, tmp_path, command, changed):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Pulumi.yaml").write_text("name: etcd")
+    deployment = {"resources": []}
+
+    def agrees(_):
+        if changed == "state":
+            deployment["resources"] = [{"urn": MACHINE}]
+        else:
+            (tmp_path / "Pulumi.prod.yaml").write_text("config: {'etcd:sshUser': other}")
+        return True
+
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: {"deployment": deployment})
+    monkeypatch.setattr(terminal, "agrees", agrees)
+    with pytest.raises(ReportedError, match="has changed since the preview"):
+        run.pulumi(command, "prod")
+    assert len(engine.calls) == 1
+
+
+@pytest.mark.parametrize("options", ["--target", "-m", "--", "-c a=b", "--config-file other"])
+def test_incomplete_options_and_another_configuration_get_a_single_run(engine, options):
+    run.pulumi("up", "prod", *options.split())
+    assert engine.calls == [f"plain up {options}"]
+
+
+def test_pulumi_asks_for_a_passphrase_that_no_file_can_hold(engine, monkeypatch):
+    state = {"deployment": {"secrets_providers": {"type": "passphrase"}}}
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: state)
+    monkeypatch.setattr(run.passphrase, "is_in_shell", lambda: False)
+    monkeypatch.setattr(run.dialog, "has_person", lambda: True)
+    monkeypatch.setattr("getpass.getpass", lambda _: "secret ")
+    run.pulumi("up", "prod")
+    assert engine.calls == ["plain up"]
