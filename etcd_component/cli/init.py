@@ -125,6 +125,8 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         provides = place.needs_passphrase and (file or not passphrase.is_in_shell())
         if provides:
             file = held.enter_context(passphrase.provided(stack, file, is_new=is_new))
+        if place.needs_passphrase and not is_new:
+            backend.check_passphrase(stack, Path(blueprint.stack_file))
         backend.select_stack(stack, create=is_new)
         terminal.show(f"{'Created' if is_new else 'Selected'} the stack {stack}.")
         _check_nodes(inside, answers.host_keys)

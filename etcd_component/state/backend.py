@@ -6,7 +6,9 @@ ReportedError if a command fails.
 
 import json
 import subprocess
+import tempfile
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from etcd_component.model.errors import ReportedError
@@ -104,6 +106,15 @@ def select_stack(stack: str, *, create: bool) -> None:
     """Make it the stack that `pulumi` acts on in this project, also in other shells."""
     action, command = ("create the state", "init") if create else ("select the state", "select")
     _pulumi(stack, action, ["stack", command])
+
+
+def check_passphrase(stack: str, stack_file: Path) -> None:
+    """Let Pulumi encrypt a value in a copy of the file: a stack without secrets opens with any."""
+    with tempfile.TemporaryDirectory() as folder:
+        copy = Path(folder, stack_file.name)
+        copy.write_bytes(stack_file.read_bytes())
+        arguments = ["config", "set", "--secret", "check:value", "1", "--config-file", str(copy)]
+        _pulumi(stack, "unlock the secrets", arguments)
 
 
 def _pulumi(

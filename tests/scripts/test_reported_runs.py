@@ -5,7 +5,11 @@ import os
 import pty
 import subprocess
 import sys
+from unittest import mock
 
+import pytest
+
+from etcd_component.state import backend
 from tests.scripts.conftest import ROOT
 
 PROGRAM = """\
@@ -64,3 +68,15 @@ def test_a_stack_is_created_refused_and_destroyed_on_a_terminal(project):
     assert status == 0, text
     assert "to delete: pulumi:index:Stash own" in text.partition("[y/N]")[0]
     assert not project.state()["deployment"].get("resources")
+
+
+def test_a_wrong_passphrase_is_noticed_in_a_stack_without_secrets(project, monkeypatch):
+    monkeypatch.chdir(project.directory)
+    (file,) = project.directory.rglob("Pulumi.three.yaml")
+    before = file.read_text()
+    with mock.patch.dict(os.environ, project.backend.environment):
+        backend.check_passphrase("three", file)
+        os.environ["PULUMI_CONFIG_PASSPHRASE"] = "wrong"
+        with pytest.raises(backend.PulumiError, match="incorrect passphrase"):
+            backend.check_passphrase("three", file)
+    assert file.read_text() == before

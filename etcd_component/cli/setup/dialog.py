@@ -1,17 +1,23 @@
 """The questions of `init`, and whether there is a person to answer them."""
 
+import contextlib
 import getpass
 import os
 import re
-import shutil
 import subprocess
 import sys
 import textwrap
+from pathlib import Path
 
 from etcd_component.cli import terminal
 from etcd_component.model.errors import ReportedError
 
-_SHELL_WITH_FILE = re.compile(r"(\S*/)?(ba|da|k|z|fi)?sh( -[abd-z]+)* [^-]")
+_LAUNCHER = re.compile(
+    r"(\S*/)?(uvx?|sudo|doas|time|timeout|mise|pixi) .*"
+    r"|-?(\S*/)?(a|ba|da|k|z|fi)?sh( -\S+)*( -[a-z]*c (?!.*\bstack (init|select)\b).*)?",
+    re.DOTALL,
+)
+"""The command line of a program that only starts what was typed, or of a shell without a file."""
 
 
 def has_person() -> bool:
@@ -20,17 +26,39 @@ def has_person() -> bool:
 
 
 def _is_in_script() -> bool:
-    """Whether a shell script runs this command.
+    """Whether a shell script, make or another program runs this command.
 
     A script inherits the terminal that it was started from. Those written for releases up to 0.4
     expect no question, and go on with `pulumi stack init`, which fails if the stack exists.
     """
-    # An interactive shell gives each command a process group of its own.
-    if os.getpgrp() == os.getpid() or not shutil.which("ps"):
-        return False
-    words = ["ps", "-ww", "-o", "args=", "-p", str(os.getppid())]
-    parent = subprocess.run(words, capture_output=True, errors="replace", check=False).stdout
-    return bool(_SHELL_WITH_FILE.match(parent))
+    # An interactive shell gives each command a process group of its own, in the foreground.
+    with contextlib.suppress(OSError):
+        if os.tcgetpgrp(0) != os.getpgrp():
+            return True
+    process, parent = os.getpid(), os.getppid()
+    while process != os.getpgrp() and _shares_input(parent):
+        process, (parent, command) = parent, _parent_and_command(parent)
+        if not _LAUNCHER.fullmatch(command):
+            return True
+    return False
+
+
+def _shares_input(process: int) -> bool:
+    """False if the process has made a terminal for this command, and so expects questions."""
+    try:
+        return os.path.samestat(Path(f"/proc/{process}/fd/0").stat(), os.fstat(0))
+    except OSError:
+        return True
+
+
+def _parent_and_command(process: int) -> tuple[int, str]:
+    words = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(process)]
+    try:
+        line = subprocess.run(words, capture_output=True, errors="replace", check=False).stdout
+        parent, command = line.strip().split(maxsplit=1)
+        return int(parent), command
+    except (OSError, ValueError):
+        return 0, ""
 
 
 def explain(paragraph: str, *commands: str) -> None:

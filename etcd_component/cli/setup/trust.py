@@ -76,6 +76,8 @@ def _is_confirmed(name: str, key: str) -> bool:
 
 def _append(file: Path, line: str) -> None:
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    lacks_newline = file.exists() and file.read_bytes()[-1:] not in (b"", b"\n")
+    if not file.exists():
+        file.touch(mode=0o600)
+    lacks_newline = file.read_bytes()[-1:] not in (b"", b"\n")
     with file.open("a", encoding="utf-8") as stream:
         stream.write(f"\n{line}" if lacks_newline else line)

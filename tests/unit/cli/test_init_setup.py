@@ -47,6 +47,7 @@ class Desk:
         patch.setattr(environment, "install", lambda: None)
         patch.setattr(backend, "summary", lambda *_: self.summary)
         patch.setattr(backend, "select_stack", self._select)
+        patch.setattr(backend, "check_passphrase", self._check)
         patch.setattr(Stack, "declared_logins", lambda _: (settings, logins))
         patch.setattr(probe, "offered_key", self.offered)
         patch.setattr(preflight, "run", self.preflight)
@@ -56,6 +57,11 @@ class Desk:
         if not isinstance(answer, str):
             raise answer
         return answer
+
+    def _check(self, *_):
+        given = Path(os.environ["PULUMI_CONFIG_PASSPHRASE_FILE"]).read_text().strip()
+        if given != self.passphrases[0]:
+            raise ReportedError("incorrect passphrase")
 
     def _select(self, stack, *, create):
         assert create == (self.summary is None)
@@ -243,17 +249,43 @@ def test_a_directory_that_looks_like_a_node_gets_a_warning(desk, capsys, folder,
 
 
 @pytest.mark.parametrize(
-    ("parent", "asks"),
-    [("/bin/sh ./new.sh", False), ("bash -eu new", False), ("bash -ec x", True), ("uvx x", True)],
+    ("ancestors", "asks"),
+    [
+        ([], True),
+        (["-bash"], True),
+        (["/usr/bin/uv tool uvx x", "bash -ec x"], True),
+        (["/bin/sh ./new.sh"], False),
+        (["bash --norc -eu new -c x"], False),
+        (["sh -c etcd-cluster init && pulumi stack init prod"], False),
+        (["make"], False),
+        (["/bin/sh -c x", "make new"], False),
+        (["python3 new.py", "uv run new.py"], False),
+        (["uv run x", "bash new"], False),
+        ([""], False),
+    ],
 )
-def test_a_script_on_a_terminal_is_not_asked(parent, asks):
+def test_a_script_on_a_terminal_is_not_asked(ancestors, asks):
+    lines = [mock.Mock(stdout=f" {pid + 1} {each}\n") for pid, each in enumerate(ancestors, 1)]
     with (
         mock.patch.object(dialog, "sys"),
-        mock.patch("os.getpgrp", return_value=0),
-        mock.patch("shutil.which"),
-        mock.patch("subprocess.run", return_value=mock.Mock(stdout=parent)),
+        mock.patch.object(dialog, "os") as system,
+        mock.patch("subprocess.run", side_effect=lines),
     ):
+        system.getpid.return_value, system.getppid.return_value = 0, 1
+        system.getpgrp.return_value = system.tcgetpgrp.return_value = len(ancestors)
         assert dialog.has_person() == asks
+        system.tcgetpgrp.return_value = 99
+        assert not dialog.has_person(), "in the background"
+
+
+def test_a_second_run_refuses_a_wrong_passphrase(desk):
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 0
+    assert desk.init("wrong") == 1
+
+
+def test_a_new_known_hosts_is_private(desk):
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 0
+    assert desk.known.stat().st_mode & 0o777 == 0o600
 
 
 def test_an_installation_is_repeated_until_it_succeeds_and_after_an_edit(tmp_path, monkeypatch):
