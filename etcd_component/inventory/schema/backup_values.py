@@ -59,7 +59,7 @@ def command(value: Any) -> str:
 
 
 def _node_command(value: Any) -> str:
-    line = values.short(command(value))
+    line = values.short(command(value), values.MAX_LIST_BYTES)
     program = shlex.split(line)[0]
     if re.match(r"~|/(home|root|tmp|var/tmp|run/user)/", program):
         raise InvalidValue(

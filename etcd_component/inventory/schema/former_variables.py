@@ -54,7 +54,7 @@ _OTHER_NAMES: Final = {
     "etcd_archive_url": ("files_repo", "github_url"),
     "etcd_arch": ("host_architecture", "image_arch"),
     "etcd_cert_days": ("cert_validity", "certificates_duration", "tls_cert_valid_days"),
-    "etcd_ca_cert": ("ca_create", "ca_method"),
+    "etcd_ca_cert": ("ca_create", "ca_method", "cert_management", "tls_cert_generate"),
     "etcd_safeguard": ("dcs_safeguard",),
     "etcd_adopt": ("dcs_exists",),
 }
@@ -70,6 +70,8 @@ DEFAULTS: Final = {
     "tls_cert_valid_days": ("3650",),
     "ca_create": ("true", "yes"),
     "ca_method": ("create", "recreate"),
+    "cert_management": ("script",),
+    "tls_cert_generate": ("true", "yes", "{{ tls_enable | default(true) }}"),
     "dcs_exists": ("false", "no"),
     "github_url": ("https://github.com",),
 }

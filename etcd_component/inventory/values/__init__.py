@@ -28,7 +28,9 @@ _IN_STACK: Final = either(
 )
 _SYNONYMS: Final = {
     "warning": "warn",
+    "err": "error",
     "x86_64": "amd64",
+    "x64": "amd64",
     "aarch64": "arm64",
     "ro": "read",
     "read-only": "read",
@@ -43,7 +45,7 @@ _EXACT: Final = 2**53
 MAX_LIST_BYTES: Final = 120_000
 """Linux passes at most 128 KiB to the login shell; the rest is for a command's other options."""
 MAX_TEXT_BYTES: Final = 4096
-"""Of a URL, path or name on a command line."""
+"""Of a path or a name on a node."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -152,10 +154,10 @@ def digits_as_text(value: Any) -> Any:
     return str(number) if number is not None and 0 <= number < _EXACT else value
 
 
-def short(value: str) -> str:
+def short(value: str, limit: int = MAX_TEXT_BYTES) -> str:
     """Text that fits on a command line. The error does not repeat it."""
-    if (size := len(value.encode(errors="replace"))) > MAX_TEXT_BYTES:
-        raise InvalidValue(f"it has {size:,} bytes", f"use at most {MAX_TEXT_BYTES:,}")
+    if (size := len(value.encode(errors="replace"))) > limit:
+        raise InvalidValue(f"it has {size:,} bytes", f"use at most {limit:,}")
     return value
 
 

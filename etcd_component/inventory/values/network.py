@@ -7,6 +7,7 @@ from urllib.parse import SplitResult, quote, urlsplit
 
 from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import (
+    MAX_LIST_BYTES,
     digits_as_text,
     fitting,
     items,
@@ -34,7 +35,7 @@ def may_hold_login(value: Any) -> bool:
 
 def url_parts(url: str) -> SplitResult:
     """The parts of a URL. Raises InvalidValue for one that no client can use."""
-    for character in short(url):
+    for character in short(url, MAX_LIST_BYTES):
         if not character.isprintable() or character in '"\\':
             encoded = quote(character, errors="replace")
             problem = f"it is not a URL: it has the character {shown(character)}"

@@ -36,7 +36,7 @@ def login(value: Any) -> str:
 def entries(value: Any) -> list[str]:
     """Those of a list, or of a text as in the environment's no_proxy, which may be empty."""
     lines = (text(item).lower() for item in ([] if value == "" else items(value, _LIST)))
-    return [entry for line in lines for entry in re.findall(r"[^\s,]+", line)]
+    return [entry for line in lines for entry in re.findall(r"[^\s,;]+", line)]
 
 
 def is_pattern(entry: str) -> bool:

@@ -50,6 +50,8 @@ def warnings(tmp_path):
         ("election_timeout: 5000", "etcd_election_timeout"),
         ("cert_validity: 365d", "etcd_cert_days"),
         ("ca_create: false", "a new CA is generated"),
+        ("cert_management: none", "a new CA is generated"),
+        ("tls_cert_generate: false", "a new CA is generated"),
         ("files_repo: 'https://mirror.example.com'", "etcd_archive_url"),
     ],
 )
@@ -68,6 +70,7 @@ def test_it_gets_one_warning(warnings, place, setting, advice):
         (ALL, f"https_proxy: '{PROXY}'", OURS),
         (ALL, f"https_proxy: '{PROXY}'", "https_proxy: ''"),
         (ALL, f"https_proxy: '{PROXY}'", "etcd_install: package, etcd_version: 3.6.16"),
+        (ALL, "cert_management: script, tls_cert_generate: true", ""),
         (ALL, "zone: a", "etcd_zone: a"),
         (ALL, "ip: 5, proxy_env: [a], environment: prod, placement: !vault x", ""),
         ("pg: {hosts: {192.0.2.1: }, vars: {%s}}", "backup: true", ""),

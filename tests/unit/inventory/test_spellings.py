@@ -40,6 +40,9 @@ def loaded(variables):
         ("etcd_ca_trusted: %s", "[1]", ["1", "'1'"]),
         ("etcd_snapshot_count: %s", "100000", ["'100_000'"]),
         ("etcd_safeguard: %s", "true", ["enabled", "t"]),
+        ("etcd_no_proxy: %s", "[a.io, b.io]", ["a.io;b.io"]),
+        ("etcd_arch: %s", "amd64", ["x64"]),
+        ("etcd_log_level: %s", "error", ["err"]),
         ("etcd_log_level: %s", "warn", ["WARNING"]),
         ("etcd_archive_sha256: {%s}", f"amd64: {HEX}", [f"x86_64: 'sha256:{HEX}'"]),
         ("etcd_backup: {recipients: %s}", f"[{AGE}]", [AGE]),
@@ -65,7 +68,7 @@ def test_it_loads_like_the_usual_spelling(line, usual, others):
     [
         ("etcd_users: {a: {roles: 'root, app'}}", "role app does not exist"),
         ("etcd_users: {a: {roles: [5]}}", "role 5 does not exist"),
-        ("etcd_clients: {a: {kind: Patroni, prefix: /a}}", "end it with a slash"),
+        ("etcd_clients: {a: {kind: vip_manager, prefix: /a}}", "end it with a slash"),
         ("etcd_revoked: ''", "is not a list"),
         ("etcd_revoked: 0A 1B", "is not a serial number"),
     ],
@@ -93,10 +96,22 @@ def test_a_list_must_fit_on_a_command_line(read, entry):
 
 @pytest.mark.parametrize(
     ("name", "start"),
-    [("etcd_data", "/data/"), ("etcd_archive_url", "https://a.io/"), ("ansible_user", "")],
+    [("etcd_data", "/data/"), ("ansible_user", "")],
 )
 def test_a_text_must_fit_too(name, start):
     read = PARAMETERS[name].type.read
     assert read(start.ljust(4096, "a"))
     with pytest.raises(InvalidValue, match="4,097 bytes"):
         read(start.ljust(4097, "a"))
+
+
+def test_a_url_is_refused_only_if_it_cannot_fit():
+    read = PARAMETERS["etcd_archive_url"].type.read
+    assert read("https://a.io/".ljust(8000, "a"))
+    with pytest.raises(InvalidValue, match="140,000 bytes"):
+        read("https://a.io/".ljust(140_000, "a"))
+
+
+def test_a_prefix_that_a_release_took_only_gets_a_warning():
+    _, warnings = loaded("etcd_clients: {a: {kind: Patroni, prefix: /pg/a}}")
+    assert len([each for each in warnings if "/pg/a2" in each]) == 1
