@@ -443,8 +443,8 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.1f\" }} % of the data disk of {{ $labels.ins }} is free"
           description: >-
-            A member that cannot write its log stops at once. Free some space now, but delete nothing in the data
-            directory.
+            A member that cannot write its log stops at once. Free some space now, but delete nothing in the
+            folder member of the data directory.
           runbook_url: docs/alerts.md#etcddiskfull
 
   # Alerts on node metrics, which etcd-node exports (etcd_exporter_port). Without them, none of these ever fires.

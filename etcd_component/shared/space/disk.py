@@ -156,7 +156,10 @@ def free_space(disk: Disk, instance: str = "") -> Remedy:
     steps = [free_inodes(disk.mount)] if disk.lacks_inodes else []
     if missing > 0 or not steps:
         steps.append(f"free at least {missing} MiB on the disk {disk.mount}")
-    words = f"{' and '.join(steps)}, but delete nothing in {disk.data}/member"
+    words = (
+        f"{' and '.join(steps)}, but delete nothing in {disk.data}/member"
+        " (see `etcd-cluster help full-disk`)"
+    )
     return by_hand(Action.FREE_DISK, words, instance)
 
 

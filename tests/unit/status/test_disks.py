@@ -45,7 +45,8 @@ def test_a_full_disk_is_named_and_the_only_advice_is_to_free_it(count, full):
     assert report.findings[0].message == (
         "its data disk is full, so etcd cannot run: / (0 B of 8.0 GiB free; backups in"
         " /var/backups/etcd: 1.0 GiB); free at least 820 MiB on the disk /, but delete"
-        " nothing in /data/etcd/member; systemd then starts etcd again, with its data"
+        " nothing in /data/etcd/member (see `etcd-cluster help full-disk`);"
+        " systemd then starts etcd again, with its data"
     )
     assert [step.action for step in report.findings[0].steps] == [Action.FREE_DISK]
 

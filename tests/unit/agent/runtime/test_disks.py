@@ -73,7 +73,7 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
         "does not run: its data disk is full: / (0 B of 1.0 GiB free; kept copies of the data in"
         " /data/member.*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
         " /data/member: 10 MiB); free at least 350 MiB on the disk /, but delete nothing in"
-        " /data/member"
+        " /data/member (see `etcd-cluster help full-disk`)"
     )
     monkeypatch.setattr(host, "free_mib", lambda _: 128)
     assert crash.look(instance, machine.unit).kind == crash.DATA
