@@ -312,8 +312,8 @@ SETTINGS: Final = (
     Declaration(
         "drift",
         types.BOOLEAN,
-        "Report [drift](../operations/previews.md#drift-in-a-preview) in previews. With `false`,"
-        " a preview still checks that the SSH servers answer.",
+        "Report [drift](../operations/change-a-setting.md#drift-in-a-preview) in previews."
+        " With `false`, a preview still checks that the SSH servers answer.",
         default=True,
         example=False,
     ),
