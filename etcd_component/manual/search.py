@@ -1,5 +1,6 @@
 """Finds the sections of the manual that are about some words."""
 
+import functools
 import re
 from dataclasses import dataclass
 from typing import Final
@@ -10,7 +11,24 @@ from etcd_component.manual.topics import Place
 
 _FILLERS: Final = re.compile(
     r"a|an|and|are|by|can|do|does|for|how|i|in|is|it|my|of|on|s|the|to|what|why|with"
+    r"|from|get|has|have|our|we"
 )
+_SYNONYMS: Final = {
+    word: usual
+    for usual, others in {
+        "machine": "node nodes host hosts server servers vm vms",
+        "dead": "died dies crashed broken failed",
+        "mail": "email emails",
+        "lost": "forgot forgotten",
+        "backup": "snapshot snapshots",
+        "restore": "recover recovery",
+        "certificate": "cert certs",
+        "postgresql": "postgres",
+        "kubernetes": "k8s",
+    }.items()
+    for word in others.split()
+}
+"""Words that count as one, because a reader does not know which of them the manual uses."""
 
 
 @dataclass(frozen=True)
@@ -23,23 +41,43 @@ class Hit:
 
 
 def _stems(text: str) -> list[str]:
-    words = (word for word in re.findall(r"\w+", text.lower()) if not _FILLERS.fullmatch(word))
-    return [re.sub(r"(?<=...)(ing|ed|es|e|(?<!s)s)$", "", word) for word in words]
+    return list(
+        filter(None, map(_stem, re.findall(r"\w+", text.lower().replace("e-mail", "mail"))))
+    )
+
+
+@functools.cache
+def _stem(word: str) -> str:
+    if _FILLERS.fullmatch(word):
+        return ""
+    return re.sub(r"(?<=...)(ing|ed|es|e|(?<!s)s)$", "", _SYNONYMS.get(word, word))
+
+
+def _questions(page: Page) -> str:
+    """The questions for which the index of its part names the page."""
+    if not (index := pages.by_path().get(f"docs/{page.part}/README.md")):
+        return ""
+    rows = re.findall(r"(?m)^\|(.*)\|.*\]\(([^)#]+)", index.text)
+    return " ".join(question for question, link in rows if index.resolve(link) == page.path)
 
 
 def _rank(wanted: list[str], page: Page, section: Section) -> tuple[int, float]:
     """How many of the words a section has, and how much it is about them."""
     words = set(wanted)
     subject, heading = _stems(f"{page.topic} {page.title}"), _stems(section.title)
+    if section.level == 1:
+        subject += _stems(_questions(page))
     body = _stems(pages.without_links(section.text))
     score = (
         4 * len(words & {*heading, *subject}) / len(words)
         + 2 * len(words & {*heading}) / len(words | {*heading})
-        + (section.level == 1 and words <= {*subject})
+        + 3 * (section.level == 1 and words <= {*subject})
         + (f" {' '.join(wanted)} " in f" {' '.join(body)} ")
         + sum(word in words for word in body) / (len(body) / 10 + 10)
     )
     is_secondary = page.is_index or page.path in pages.GENERAL or page.part == "contributing"
+    if section.level > 1 and words.isdisjoint(body):
+        return 0, 0
     return len(words & {*body, *subject}), score / 2 if is_secondary else score
 
 
@@ -61,10 +99,9 @@ def search(words: str, limit: int) -> list[Hit]:
     ranked = []
     for page in pages.by_path().values():
         for section in page.sections:
-            if any(word in section.text.lower() for word in wanted):
-                count, score = _rank(wanted, page, section)
-                if (share := count / len({*wanted})) > 1 / 2:
-                    ranked.append((share**3 * (1 + score), page, section))
+            count, score = _rank(wanted, page, section)
+            if (share := count / len({*wanted})) > 1 / 2:
+                ranked.append((share**3 * (1 + score), page, section))
     ranked.sort(key=lambda each: -each[0])
     return [_hit(wanted, page, section) for _, page, section in ranked[:limit]]
 

@@ -8,6 +8,7 @@ import pytest
 from etcd_component.cli.arguments import COMMANDS
 from etcd_component.manual import pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
+from etcd_component.manual.search import search
 from tests.docs.test_docs import sources
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
@@ -52,3 +53,20 @@ def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
     assert [line for line in prose.splitlines() if len(line) > 80 and " " in line.strip()] == []
     links = set(re.findall(r"(?<!`)\[help\s+(\S+?)\]", prose))
     assert [topic for topic in links if not opens(topic)] == []
+
+
+@pytest.mark.parametrize(
+    ("words", "topic"),
+    [
+        ("no space left", "full-disk"),
+        ("server crashed", "dead-machine"),
+        ("restore backup", "restore"),
+        ("connect patroni", "patroni"),
+        ("update etcd", "versions"),
+        ("email alerts", "notifications"),
+        ("kernel patching", "reboot"),
+        ("database space exceeded", "defrag"),
+    ],
+)
+def test_the_words_of_a_newcomer_find_the_page_first(words, topic):
+    assert [hit.place.page.topic for hit in search(words, 1)] == [topic]
