@@ -117,9 +117,8 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         place = state.choose(stack, Path(blueprint.stack_file), answers.place)
         # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
         if inside.lacks_nodes:
-            heading = f"Write your machines' addresses into {inside.file_of_nodes}. Then run:"
             again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
-            dialog.explain(heading, *enter, again)
+            dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
             return
         file, is_new = answers.passphrase_file, not place.has_stack
         provides = place.needs_passphrase and (file or not passphrase.is_in_shell())
@@ -177,9 +176,16 @@ def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
     return f"What is done is kept. To go on, run:\n  {shlex.join(words)}"
 
 
+def _missing_nodes(blueprint: Blueprint) -> str:
+    return (
+        "If you have an etcd already, go on with `etcd-cluster help empty-project`. For a new"
+        f" cluster, write your machines' addresses into {blueprint.file_of_nodes}."
+    )
+
+
 def _show_manual_steps(blueprint: Blueprint) -> None:
     if blueprint.lacks_nodes:
-        terminal.show(f"Write your machines' addresses into {blueprint.file_of_nodes}.")
+        dialog.explain(_missing_nodes(blueprint))
     dialog.explain(
         "Typed on a terminal, `etcd-cluster init` in the project does the rest. To do it yourself,"
         " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
