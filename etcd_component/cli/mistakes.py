@@ -14,8 +14,7 @@ TASKS: Final = {
     "new-addresses": ("change an address", "move address"),
     "certificates": ("renew certificates or rotate the CA", "renew rotate cert certificate ca"),
     "revoke-access": ("revoke a client's access", "revoke"),
-    "users-and-roles": ("manage users and roles", "user role grant auth"),
-    "root-password": ("change root's password", "password passwd"),
+    "users-and-roles": ("manage users, roles or passwords", "user role grant auth password passwd"),
     "change-a-setting": ("change a setting", "config configure set edit"),
     "adoption": ("adopt a running cluster", "adopt import"),
 }

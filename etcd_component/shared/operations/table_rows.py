@@ -442,7 +442,7 @@ _UNDER_WAY = (
         (
             Remedy(
                 "{undo}, run {up}, then repeat this edit",
-                undo=Manual(Action.UNDO_EDIT, Text("restore the {inventory}")),
+                undo=Manual(Action.UNDO_EDIT, Text("put the {inventory} back")),
                 up=UP,
             ),
         ),
