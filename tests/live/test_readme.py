@@ -17,7 +17,7 @@ from tests.terminal import CTRL_C, converse
 
 pytestmark = pytest.mark.feature("quickstart")
 
-PASSPHRASE = "typed on a terminal"
+PASSPHRASE = "plum anvil seven otters"
 STATE = ("Place of the state", "")
 NEW = [("New passphrase:", PASSPHRASE), ("again:", PASSPHRASE)]
 UNLOCK = ("Passphrase of the stack", PASSPHRASE)
