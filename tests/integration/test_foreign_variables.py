@@ -11,7 +11,8 @@ from dev import released
 from dev.bench.inventories import FILE, write
 from etcd_component import inventory
 from etcd_component.inventory.schema.declarations import Level
-from etcd_component.inventory.schema.parameters import ADDED_LATER, ADDRESSES, PARAMETERS, read
+from etcd_component.inventory.schema.former_variables import ADDRESSES
+from etcd_component.inventory.schema.parameters import ADDED_LATER, PARAMETERS, read
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from tests.unit.conftest import PRIVATE_KEY
 

@@ -116,7 +116,8 @@ def properties(schema, path=""):
         if key in {"properties", "inputProperties", "enum"}:
             found |= {f"{path}/{key}/{each}" for each in value}
         for part in value if isinstance(value, list) else [value]:
-            found |= properties(part, f"{path}/{key}")
+            # What becomes one of several alternatives is still accepted at its place.
+            found |= properties(part, path if key == "anyOf" else f"{path}/{key}")
     return found
 
 

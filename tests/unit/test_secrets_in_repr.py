@@ -26,7 +26,9 @@ def test_fields_that_hold_secrets_are_left_out() -> None:
     secret = [
         (name, field)
         for name, field in fields()
-        if SECRET.fullmatch(field.name) and "Output" not in str(field.type)
+        if SECRET.fullmatch(field.name)
+        and "Output" not in str(field.type)
+        and field.type is not bool
     ]
     assert {"Settings.root_password", "SftpStore.private_key"} <= {name for name, _ in secret}
     assert [name for name, field in secret if field.repr] == []

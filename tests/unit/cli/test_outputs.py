@@ -209,6 +209,7 @@ def test_no_key_is_written_to_a_directory_of_another_user(
 @pytest.mark.parametrize(
     "page", [*PAGES, ROOT / "Makefile"], ids=lambda page: str(page.relative_to(ROOT))
 )
-def test_pages_use_eval_only_for_make_env_and_make_etcdctl(page: Path) -> None:
+def test_pages_use_eval_only_for_commands_that_print_shell_code(page: Path) -> None:
+    allowed = r' "\$\((make -s|etcd-cluster) (env|etcdctl|completion)[ \w=]*\)"'
     for argument in re.findall(r"\beval\b(.*)", page.read_text().replace("$$", "$")):
-        assert re.match(r' "\$\((make -s|etcd-cluster) (env|etcdctl)[ \w=]*\)"', argument), argument
+        assert re.match(allowed, argument), argument
