@@ -63,7 +63,7 @@ def ignored_by_0_3():
 
 IGNORED = [*ignored_by_0_3()]
 REFUSED = [
-    *({FILE: HOSTS + f"  vars: {{{name}: 1.5}}"} for name in sorted(ADDED_LATER)),
+    *({FILE: HOSTS + f"  vars: {{{name}: [[1]]}}"} for name in sorted(ADDED_LATER)),
     {FILE: HOSTS + "      etcd_leader_zone: a"},
     {FILE: HOSTS + "web: {hosts: {10.0.0.1: }, vars: {etcd_leader_zone: a}}"},
     {FILE: HOSTS + "    etcd_zone: a"},
