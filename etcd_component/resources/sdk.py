@@ -23,6 +23,15 @@ from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.resources import display
 
 
+class _NeverRaised(pulumi.RunError):
+    """Stands in for an exception that only newer SDKs have."""
+
+
+# From Pulumi 3.279 on, the launcher of programs names this class in an `except`. With an older SDK,
+# every refusal would end in an AttributeError and its tracebacks.
+vars(settings).setdefault("_ErrorAlreadyReported", _NeverRaised)
+
+
 class FailedDependency(pulumi.RunError):
     """A component was not registered, because a resource that it needs failed or was skipped."""
 

@@ -323,8 +323,13 @@ def record(
         mock.patch("etcd_component.resources.run.current", return_value=shared),
         # States that tests export have the hash of the real file.
         mock.patch("etcd_component.resources.agent_delivery._pack", agent_file.put),
-        # Taking them is slow.
-        mock.patch("pulumi.runtime.resource._get_stack_trace", source_pb2.StackTrace),
+        # Taking stack traces is slow. Newer SDKs have the second function in place of the first.
+        mock.patch.multiple(
+            "pulumi.runtime.resource",
+            create=True,
+            _get_stack_trace=source_pb2.StackTrace,
+            _get_stack_trace_and_source_position=lambda: (source_pb2.StackTrace(), None),
+        ),
         mock.patch("time.time", return_value=now),
         # The SDK waits for each answer of the engine in a thread. The mocks answer at once.
         mock.patch("asyncio.base_events.BaseEventLoop.run_in_executor", call_at_once),
