@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
+from etcd_component.shared.io.output import WARNING
+
 _RESULT: Final = re.compile(r"result v\d+: ")
 _PROOF: Final = re.compile(r"(.*) \[etcd-\w+ [\w-]+ done\]")
 
@@ -18,3 +20,17 @@ def for_people(lines: Iterable[str]) -> list[str]:
         elif line.strip() and not _RESULT.match(line):
             kept.append(line)
     return kept
+
+
+def of_step(step: str, line: str) -> str:
+    """A line of a node, after the step's name unless it begins with that of the member."""
+    first = line.partition(" ")[0].removesuffix(":")
+    is_member = first[-1:].isdigit() and step.startswith(f"{first}-")
+    return line if is_member else f"{step}: {line}"
+
+
+def warning(step: str, line: str) -> str:
+    """The warning in a line of a step, with its origin; empty for any other line."""
+    if line.startswith(WARNING) and not _PROOF.fullmatch(line):
+        return of_step(step, line.removeprefix(WARNING).rstrip())
+    return ""

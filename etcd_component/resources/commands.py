@@ -15,7 +15,15 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import display, lost_connections, placeholders, run, sdk, steering
+from etcd_component.resources import (
+    display,
+    lost_connections,
+    node_warnings,
+    placeholders,
+    run,
+    sdk,
+    steering,
+)
 from etcd_component.resources.steering import Scripts, Steering
 from etcd_component.ssh import Login
 
@@ -123,6 +131,7 @@ class Machine:
             ),
         )
         if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
+            node_warnings.follow_step(command)
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
             )

@@ -15,7 +15,7 @@ from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_plac
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
 from etcd_component.plan import preferred_leaders
-from etcd_component.resources import display, ordering, run, sdk, steering
+from etcd_component.resources import display, node_warnings, ordering, run, sdk, steering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.ssh.errors import InspectionError
@@ -115,6 +115,7 @@ def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> 
         except InspectionError as error:
             faults.append(f"{voter.name}: {error}")
             continue
+        node_warnings.show(run.current(), f"{voter.name}-place-leader", output)
         if result := results.decode(output):
             return result.new_leader
         faults.append(f"{voter.name}: its login did not run the agent")

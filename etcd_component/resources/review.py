@@ -40,7 +40,7 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import planned
 from etcd_component.preview.drift_warnings import warnings
-from etcd_component.resources import display, run, sdk
+from etcd_component.resources import display, node_warnings, run, sdk
 from etcd_component.resources.observation import Observed, observe
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -99,6 +99,7 @@ class UpdateReview:
         if not (self.configuration.placeholders or sdk.is_mocked()):
             self._observed = observe(self.configuration, self._run, self._warn, self._words)
         self._refuse_outdated_plan()
+        node_warnings.follow_deletions()
         if self.configuration.clusters:
             self._summarise()
             self._advise_clients()

@@ -51,6 +51,10 @@ class Run:
     machines: dict[str, str] = field(default_factory=dict)
     """The address for each step, by its name, for `error_hook`."""
     error_hook: pulumi.ErrorHook | None = None
+    warned: set[str] = field(default_factory=set)
+    """The warnings of nodes that were shown."""
+    follows_deletions: bool = False
+    """Whether those of deletions will be."""
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:

@@ -7,7 +7,9 @@ looks for those whose loss would go unnoticed.
 import asyncio
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
+from contextvars import copy_context
+from functools import partial
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -178,6 +180,22 @@ async def end_of_program() -> bool:
     while root is not None and not is_mocked() and not vars(root)["_outputs_registered"]:
         await asyncio.sleep(0.05)
     return root is not None and not getattr(root, "has_failed", False)
+
+
+def around_deletions(manager: Callable[[], AbstractContextManager[None]]) -> None:
+    """Be in a context, in another thread, while the engine deletes.
+
+    The engine begins when the SDK signals the program's success, and answers when it is done. A
+    hook for deletions would make it refuse every `pulumi destroy` without `--run-program`.
+    """
+    monitor: Any = settings.get_monitor()
+    signal = monitor.SignalAndWaitForShutdown
+
+    def within(request: Any, **options: Any) -> Any:
+        with manager():
+            return signal(request, **options)
+
+    monitor.SignalAndWaitForShutdown = partial(copy_context().run, within)
 
 
 def require(

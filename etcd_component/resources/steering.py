@@ -87,8 +87,13 @@ async def has_run(step: pulumi.Resource) -> bool:
     """Whether a finished step is a Command that ran in this update: each run has another output."""
     if not isinstance(step, remote.Command):
         return False
-    before = _former().commands.get(step.pulumi_resource_name)
-    return (await step.stdout.future() or "") != (before.stdout if before else "")
+    return is_new_output(step.pulumi_resource_name, await step.stdout.future() or "")
+
+
+def is_new_output(name: str, stdout: str) -> bool:
+    """Whether the output of a Command is from this update. One that did not run keeps its last."""
+    before = _former().commands.get(name)
+    return stdout != (before.stdout if before else "")
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,10 +10,12 @@ import yaml
 
 from etcd_component import ssh
 from etcd_component.agent.probes import survey
+from etcd_component.agent.runtime import frame
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.shared.io import output
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
 from tests.unit.loading import load_clusters
 
@@ -30,6 +32,15 @@ def no_probes(monkeypatch):
     real = survey.PROBES
     monkeypatch.setattr(survey, "PROBES", {})
     return real
+
+
+@pytest.fixture(autouse=True)
+def journal(monkeypatch):
+    """The lines that the agent logs, which must not reach the journal of this machine."""
+    lines = []
+    monkeypatch.setattr(output._State, "warnings", ())
+    monkeypatch.setattr(frame, "_log", lines.extend)
+    return lines
 
 
 @pytest.fixture

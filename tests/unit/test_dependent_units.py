@@ -152,12 +152,12 @@ def test_a_member_leaves_only_if_no_running_unit_ends_with_it(machine, monkeypat
     assert "stop" in leave_without(machine, monkeypatch, set(), {2: THREE})
 
 
-def test_the_last_line_of_an_uninstall_names_what_cannot_start_again(member, capsys):
+def test_an_uninstall_warns_of_what_cannot_start_again(member, capsys):
     member.add_patroni("RequiredBy")
     uninstall.run(frame.Run(*UNINSTALL, UninstallOptions(yes=True), Waits()))
-    own, _, warning = capsys.readouterr().out.splitlines()[-1].partition(" Warning: ")
+    warning, *_, own = capsys.readouterr().out.splitlines()
     assert "Its data" in own
-    assert warning.startswith(f"{NAMED}, so its next start will fail")
+    assert warning.startswith(f"warning: {NAMED}, so its next start will fail")
 
 
 @pytest.mark.parametrize("enabled", [False, True])

@@ -36,7 +36,7 @@ from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
 from etcd_component.agent.system import dependents, locking, mounts, process, systemd
 from etcd_component.agent.system.service_account import COMMENT
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.paths import (
     CONFIGURATIONS,
@@ -72,8 +72,6 @@ class _Removal:
     """The file to make the final snapshot from."""
     data_stay: bool = False
     kept: list[str] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
-    """Sentences about other units, which follow those about the instance."""
 
     @property
     def is_known(self) -> bool:
@@ -181,7 +179,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     _remove_what_is_shared(removal)
     locking.forget_if_free(run.program.directory, locking.BACKUP.format(cluster=paths.cluster))
     locking.forget(run.program.directory, paths.cluster, "machine")
-    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal)), *removal.warnings])
+    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
 
 
@@ -230,8 +228,7 @@ def _remove_unit(removal: _Removal) -> None:
         return
     for dependent in dependents.of(paths.unit):
         if dependent.needs_the_unit:
-            problem = f" Warning: {dependent.cause}, so its next start will fail"
-            removal.warnings.append(problem + ". Fix: " + dependent.fix + ".")
+            warn(f"{dependent.cause}, so its next start will fail. Fix: " + dependent.fix)
     if removal.database:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.database.parents[2])

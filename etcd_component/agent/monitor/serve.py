@@ -132,6 +132,5 @@ def _await_targets(seconds: float) -> None:
     if not down:
         say(f"all {len(desired)} targets are scraped")
         return
-    warn(f"{len(down)} of {len(desired)} targets are not scraped:")
-    for target in down:
-        say(f"  - {target.address}: {target.error}"[:400])
+    reasons = "; ".join(f"{target.address}: {target.error}"[:400] for target in down)
+    warn(f"{len(down)} of {len(desired)} targets are not scraped: {reasons}")

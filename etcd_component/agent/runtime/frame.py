@@ -231,7 +231,15 @@ def _execute(run: Run[Options]) -> None:
         function(run)
     signal.alarm(0)
     if command.limit:
+        if run.options.owner and output.warnings():
+            _log(output.warnings())
         output.prove(run.program.name, run.word, _result(run))
+
+
+def _log(warnings: Sequence[str]) -> None:
+    """Write to the journal. The step has succeeded even if that fails."""
+    lines = "\n".join([*warnings, ""]).encode()
+    process.run("systemd-cat", "-t", output.JOURNAL_TAG, "-pwarning", stdin=lines, seconds=_GRACE)
 
 
 def _result(run: Run[Options]) -> str:

@@ -13,7 +13,7 @@ from etcd_component.cli.engine import changes
 from etcd_component.cli.engine.changes import Change
 from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types, summary_mark
-from etcd_component.remote_agent.transcript import for_people
+from etcd_component.remote_agent import transcript
 from etcd_component.state import backend
 
 _CONSEQUENCE: Final = re.compile(
@@ -104,13 +104,13 @@ class Report:
                 terminal.paragraphs(change.line(is_preview=False))
 
     def _show_output(self, urn: str) -> None:
-        if lines := for_people(self._running.pop(urn, [])):
+        if lines := _sentences(urn, self._running.pop(urn, [])):
             terminal.paragraphs(*(_of_step(urn, line) for line in lines))
 
     def _tell_progress(self) -> None:
         """Name the step that has run longest, with its last line."""
         urn = next(iter(self._running), "")
-        lines = for_people(self._running.get(urn, []))
+        lines = _sentences(urn, self._running.get(urn, []))
         self._progress.tell(_of_step(urn, lines[-1]) if lines else urn and _name(urn))
 
     def _diagnostic(self, event: Mapping[str, Any]) -> None:
@@ -120,10 +120,12 @@ class Report:
         is_step = changes.type_of(urn) == resource_types.COMMAND and changes.is_ours(urn)
         if is_step and (event.get("ephemeral") or severity == "info"):
             self._running.setdefault(urn, []).extend(text.split("\n"))
+            self._warn_of_node(urn, text)
             self._tell_progress()
             return
         if is_step and (failure := _FAILED_COMMAND.fullmatch(text)):
             self._running.pop(urn, None)  # The error repeats the output.
+            self._warn_of_node(urn, failure[2])
             self._errors.append(_failed_step(urn, failure[1], failure[2]))
             return
         if urn and changes.type_of(urn) != "pulumi:pulumi:Stack":
@@ -139,6 +141,12 @@ class Report:
             self._progress.tell(text)
         else:
             self._notes.append(text)
+
+    def _warn_of_node(self, urn: str, output: str) -> None:
+        """The program repeats these in the same words, so each is shown and counted once."""
+        for line in output.split("\n"):
+            if text := transcript.warning(_name(urn), line):
+                self._warn(f"warning: {text}")
 
     def _warn(self, text: str) -> None:
         if text not in self._warned:
@@ -164,10 +172,10 @@ class Report:
             terminal.paragraphs(("" if self._is_preview else "\n") + "\n\n".join(parts))
 
     def _closing(self, status: int) -> Iterator[str]:
-        if status == 0:
-            counts = changes.counted(self._counts, is_preview=self._is_preview)
-            has_scrolled = self._warned and not self._is_preview
-            yield counts + (f" Warnings above: {len(self._warned)}." if has_scrolled else "")
+        counts = [] if status else [changes.counted(self._counts, is_preview=self._is_preview)]
+        if self._warned and not self._is_preview:
+            counts.append(f"Warnings above: {len(self._warned)}.")
+        yield " ".join(counts)
         yield "\n".join(self._notes)
         yield from self._summaries
         causes = [error for error in self._errors if not _CONSEQUENCE.fullmatch(error)]
@@ -181,13 +189,16 @@ def _name(urn: str) -> str:
 
 
 def _of_step(urn: str, line: str) -> str:
-    """A line of a node, after the step's name unless it begins with that of the member."""
-    name, first = _name(urn), line.partition(" ")[0].removesuffix(":")
-    is_member = first[-1:].isdigit() and name.startswith(f"{first}-")
-    return line if is_member else f"{name}: {line}"
+    return transcript.of_step(_name(urn), line)
+
+
+def _sentences(urn: str, lines: list[str]) -> list[str]:
+    """What a step has said, without its warnings, which were shown as they came."""
+    said = transcript.for_people(lines)
+    return [line for line in said if not transcript.warning(_name(urn), line)]
 
 
 def _failed_step(urn: str, cause: str, output: str) -> str:
-    lines = for_people(output.split("\n"))
+    lines = _sentences(urn, output.split("\n"))
     heading = f"error: {_name(urn)} failed:" + ("" if lines and cause == _REFUSED else f" {cause}")
     return "\n  ".join([heading, *lines])

@@ -15,10 +15,14 @@ from etcd_component.shared.io.printable import printable_message
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+WARNING = "warning: "
+"""Begins the line of a warning, which the program and `etcd-cluster` find by it."""
+JOURNAL_TAG = "etcd-update"
+"""A successful step also logs its warnings, because Pulumi keeps no output of a deletion."""
 _LINE = 4000
 """The maximum length of a line; Pulumi's provider hangs at a line of 64 KiB."""
 _LINES = 400
-"""The maximum number of lines of a run."""
+"""The maximum number of lines of a run, and of its warnings."""
 
 
 class Refusal(Exception):
@@ -35,6 +39,7 @@ class _State:
     doing = "starting"
     lines = 0
     terms = ""
+    warnings: tuple[str, ...] = ()
 
 
 def use_terms(name: str) -> None:
@@ -70,8 +75,19 @@ def _with_rendered_texts(value: object) -> object:
 
 
 def warn(text: str) -> None:
-    """Print a warning on standard output; the run continues."""
-    say("warning: " + text)
+    """Print a warning as one line of standard output, however much else was printed.
+
+    The run continues. An update repeats the warning at its end, so it must stand alone.
+    """
+    _State.last = WARNING + re.sub(r"\s*\n\s*", " ", rendered(text).strip())
+    if len(_State.warnings) < _LINES:
+        _State.warnings += (printable_message(_State.last)[:_LINE],)
+        print(_State.warnings[-1], flush=True)
+
+
+def warnings() -> tuple[str, ...]:
+    """The lines of this run's warnings."""
+    return _State.warnings
 
 
 def complain(text: str) -> None:

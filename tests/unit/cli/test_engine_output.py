@@ -80,6 +80,25 @@ def test_the_error_of_a_node_has_no_command_line(printed, cause, shown):
     assert printed(*events, status=1) == f"error: etcd-1-rollout failed:{shown}\n  no quorum\n"
 
 
+@pytest.mark.parametrize("ending", ["update", "delete", "failure"])
+def test_the_warning_of_a_node_is_shown_and_counted_once(printed, ending):
+    urn, line = f"{STEP}etcd-1-member", "warning: no backup"
+    ended = [
+        said(f"{line} [etcd-node join done]", urn=urn, ephemeral=True),
+        step(urn, ending, event="resOutputsEvent"),
+    ]
+    rest = {
+        "update": [*ended, said("etcd-1-member: no backup", "warning")],
+        "delete": ended,
+        "failure": [said(f'EOF: running "x":\n{line}\nno quorum', "error", urn=urn)],
+    }[ending]
+    first = said(line, urn=urn, ephemeral=True)
+    text = printed(first, *rest, is_preview=False, status=int(ending == "failure"))
+    assert text.startswith("warning: etcd-1-member: no backup\n")
+    assert text.count("no backup") == 1
+    assert "Warnings above: 1." in text
+
+
 def test_a_refusal_ends_with_its_own_sentence(printed):
     assert printed(said("no", "error"), said(CRASH, "error"), status=1) == "error: no\n"
 

@@ -45,3 +45,10 @@ def test_all_output_is_in_the_terms_of_the_run(monkeypatch, capsys, terms, fix):
     printed, expected = capsys.readouterr(), f"etcd_backup: {fix}"
     assert printed.out == f'warning: {expected}\n{{"errors": ["{expected}"]}}\n'
     assert printed.err == f"a: \n  - b. Fix: {expected}.. {expected}\n"
+
+
+def test_a_warning_is_one_line_even_after_the_limit_of_lines(monkeypatch, capsys):
+    monkeypatch.setattr(output._State, "lines", 1000)
+    for _ in range(500):
+        output.warn("apt-get fails:\n  no lock\n")
+    assert capsys.readouterr().out == "warning: apt-get fails: no lock\n" * 400

@@ -1,0 +1,75 @@
+"""Puts the warnings of nodes among Pulumi's closing diagnostics.
+
+The plugin shows a step's output only in its row, while it runs. The error of a failed step quotes
+all of its output, so only the steps that succeed are treated here.
+"""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import copy_context
+from functools import partial
+from pathlib import Path
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.model import Login, summary_mark
+from etcd_component.remote_agent import transcript
+from etcd_component.resources import display, run, sdk, steering
+from etcd_component.resources.run import Run
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.journal import Follower
+
+
+def show(current: Run, step: str, stdout: str) -> None:
+    """Show the warnings in the output of a step of this update, each once."""
+    for line in stdout.split("\n"):
+        if (text := transcript.warning(step, line)) and text not in current.warned:
+            current.warned.add(text)
+            display.warn(text)
+
+
+def follow_step(command: remote.Command) -> None:
+    """Show the warnings of a Command if it runs, before any step that depends on it begins."""
+    current, name = run.current(), command.pulumi_resource_name
+
+    def relay(stdout: str | None) -> None:
+        if stdout and steering.is_new_output(name, stdout):
+            show(current, name, stdout)
+
+    sdk.require(command, command.stdout, relay)
+
+
+def follow_deletions() -> None:
+    """Show the warnings of this update's deletions, whose output the plugin discards.
+
+    `etcd-cluster` needs no such help, because it reads the rows.
+    """
+    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
+        return
+    current = run.current()
+    if not (current.follows_deletions or os.environ.get(summary_mark.VARIABLE)):
+        current.follows_deletions = True
+        sdk.around_deletions(partial(_following, current))
+
+
+@contextmanager
+def _following(current: Run) -> Iterator[None]:
+    deleted = (each for each in current.previous.deletions if each.name not in current.commands)
+    logins, context = {each.login for each in deleted}, copy_context()
+
+    def follow(keys: Path, login: Login) -> Follower | None:
+        # Pulumi's log finds the engine in the context, which a new thread lacks.
+        take = partial(context.copy().run, show, current, login.host)
+        with suppress(InspectionError, OSError):  # The deletions must run nevertheless.
+            return Follower(login, keys, take)
+        return None
+
+    with current.key_directory("etcd-journal-") as keys:
+        followers = [*filter(None, for_each(partial(follow, keys), logins))]
+    try:
+        yield
+    finally:
+        for_each(Follower.close, followers)
