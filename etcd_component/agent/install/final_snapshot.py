@@ -51,7 +51,7 @@ def database(paths: Paths, state: NodeState) -> Path | None:
 def require_space(paths: Paths, source: Path) -> None:
     """Raises Refusal if the disk for a snapshot of this database file is missing or too full."""
     mounts.require(FINAL_SNAPSHOTS)
-    place, size = host.existing_parent(FINAL_SNAPSHOTS), source.stat().st_size
+    place, size = host.existing_parent(FINAL_SNAPSHOTS), database_file.snapshot_size(source)
     # The member itself stops first, so only those of other clusters need room.
     spare = disk.floor(disks.members_on(place, without=paths.cluster))
     try:
@@ -77,7 +77,7 @@ def take(paths: Paths, name: str, source: Path) -> str:
         files.make_directory(directory, files.PRIVATE)
     part = FINAL_SNAPSHOTS / f"{name}.part"
     try:
-        database_file.copy_with_checksum(source, part, source.stat().st_size)
+        database_file.copy_with_checksum(source, part, database_file.snapshot_size(source))
         contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
         # A damaged database is kept too: it may be all that is left.
         label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"

@@ -13,6 +13,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import disk
 from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
 from etcd_component.shared.values.sizes import MIB
@@ -108,7 +109,7 @@ def _local_backups(instance: Instance, disk: Path, settings: BackupSettings) -> 
     )
     return LocalBackups(
         _size(own),
-        len(here) * files.size_of(instance.real / "member/snap/db"),
+        len(here) * database_file.snapshot_size(instance.real / "member/snap/db"),
         settings.keep,
         all(settings.targets[name].get("prune", True) for name in here),
     )

@@ -65,6 +65,17 @@ def read(file: Path) -> Database:
         return _Reader(stream).database()
 
 
+def snapshot_size(file: Path) -> int:
+    """The bytes of a `db` file that a snapshot holds; etcd allocates up to 16 MiB more in advance.
+
+    A file that cannot be read as a database counts in full, and a missing one as 0.
+    """
+    try:
+        return read(file).size if file.is_file() else 0
+    except (Damaged, OSError):
+        return files.size_of(file)
+
+
 def check(file: Path) -> Database:
     """Like `read`, and compares the checksum if there is one. Raises Damaged, OSError."""
     database = read(file)

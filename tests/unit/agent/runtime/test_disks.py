@@ -1,6 +1,7 @@
 """What a node finds on its disks, and which space the members on them keep."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,6 +13,7 @@ from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.host import Mount
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
+from tests.unit import databases
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -60,6 +62,15 @@ def test_a_file_leaves_room_for_all_members_on_its_disk(
 def test_a_final_snapshot_leaves_room_for_the_member_of_another_cluster(instance):
     with pytest.raises(Refusal, match=f"the final snapshot needs {10 + 128 + 20} MiB"):
         final_snapshot.require_space(instance.paths, instance.data / "member/snap/db")
+
+
+def test_the_space_that_etcd_allocates_ahead_is_no_part_of_a_backup(instance, tmp_path):
+    file, content = instance.data / "member/snap/db", databases.database()
+    file.write_bytes(content + bytes(16 * MIB))
+    settings = SimpleNamespace(directories={"a": tmp_path / "a"}, targets={"a": {}}, keep=None)
+    assert disks.look(instance, instance.data, settings).backups.each == len(content)
+    with pytest.raises(Refusal, match="the final snapshot needs 148 MiB"):
+        final_snapshot.require_space(instance.paths, file)
 
 
 def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, monkeypatch):
