@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import socket
 import time
 from datetime import datetime
@@ -39,7 +40,9 @@ def recover(stack: str) -> None:
     files = [*(directory / "stacks" / owner).glob(f"{name}.json*")]
     # Pulumi replaces a checkpoint atomically, but not its attributes, and fails on empty ones.
     for file in files:
-        if file.suffix == ".tmp":
+        if re.fullmatch(
+            rf"{re.escape(name)}\.json(\.gz|\.zst)?(\.bak)?\.?[0-9a-f]+\.tmp", file.name
+        ):
             file.unlink(missing_ok=True)
         elif file.suffix == ".attrs" and file.stat().st_size == 0:
             file.unlink()

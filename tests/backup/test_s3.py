@@ -140,7 +140,7 @@ def test_an_upload_interrupted_by_a_server_crash_can_be_repeated(
     try:
         assert store.files() == {}
         assert unfinished_uploads(store) == 1
-        store.clean_up()
+        store.clean_up(lambda _: True)
         assert unfinished_uploads(store) == 1, "an upload that is less than a day old is kept"
         store.put("large", source)
         assert store.files() == {"large": source.stat().st_size}
@@ -152,11 +152,11 @@ def test_old_interrupted_uploads_are_aborted(
     s3_server: S3Server, bucket: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     store = opened(s3_server, bucket, prefix="etcd")
-    for key in ("etcd/one", "etcd/two", "others/three"):
+    for key in ("etcd/one", "etcd/two", "etcd/base.tar", "others/one"):
         store.bucket.request(Request("POST", "s3:PutObject", key, {"uploads": ""}))
     monkeypatch.setattr("etcd_component.shared.backups.stores.s3.ABANDONED", -60)
-    store.clean_up()
-    assert unfinished_uploads(store) == 1
+    store.clean_up(lambda name: name in {"one", "two"})
+    assert unfinished_uploads(store) == 2
 
 
 # ---- the list of files

@@ -107,10 +107,10 @@ def test_clean_up_removes_only_old_temporary_files(store: SftpStore, folder: Pat
     folder.mkdir()
     now = time.time()
     old, new = f"a.db.{now - 90000:.0f}.0a.part", f"a.db.{now - 80000:.0f}.0a.part"
-    for name in (old, new, "b.db", "others.part"):
+    for name in (old, new, "b.db", "others.1.0a.part"):
         (folder / name).touch()
-    store.clean_up()
-    assert {path.name for path in folder.iterdir()} == {new, "b.db", "others.part"}
+    store.clean_up(lambda name: name == "a.db")
+    assert {path.name for path in folder.iterdir()} == {new, "b.db", "others.1.0a.part"}
 
 
 def test_files_ignores_directories_links_and_names_with_spaces(

@@ -133,7 +133,7 @@ def test_a_killed_upload_leaves_a_complete_file_or_none(
             time.sleep(seconds)
             process.kill()
         assert set(store.files().values()) <= {48 << 20}
-    store.clean_up()
+    store.clean_up(lambda _: True)
     store.put(NAME, large)
     assert store.files()[NAME] == 48 << 20
 

@@ -19,7 +19,7 @@ LEFTOVERS = (
     "/var/lib/etcd-node/etcd/backup/snapshot.db",
     "/var/lib/etcd-node/etcd/before-adoption.db.part",
     "/var/lib/etcd-node/etcd/before-adoption.db",
-    "/var/backups/etcd/killed.db.part",
+    "/var/backups/etcd/etcd-20990101T000000Z-r2-5c8a01fe.db.part",
     "/var/backups/etcd/final/etcd-1.part",
     "/opt/etcd/versions/.new-killed/etcd.tar.gz",
 )

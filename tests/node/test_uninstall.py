@@ -50,12 +50,21 @@ def test_uninstall_removes_the_member_its_data_and_its_software(cluster: Cluster
     assert before - find_traces(single) == set()
 
 
-def test_uninstall_keeps_directories_that_existed_before(cluster: Cluster) -> None:
+def test_uninstall_keeps_the_files_and_directories_of_others(cluster: Cluster) -> None:
     single = cluster(1)
     single.shell(1, "mkdir -p /data/photos")
     single.bootstrap()
+    theirs = [
+        "/etc/etcd/etcd/etcd.yaml.20261228",
+        "/etc/etcd/etcd/pki-backup/server.key",
+        "/root/etcd-backup-etcd-1-2026-12-28.tar.gz",
+        "/var/lib/etcd-node/etcd/before-maintenance.db",
+    ]
+    single.shell(1, "; ".join(f"install -D /dev/null {file}" for file in theirs))
     single.uninstall(1, *ALL)
 
+    left = single.shell(1, "find /etc/etcd /root/*.tar.gz /var/lib/etcd-node ! -type d")
+    assert sorted(left.split()) == theirs
     assert single.shell(1, "ls /data") == "photos"
 
 

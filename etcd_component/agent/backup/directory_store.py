@@ -9,10 +9,14 @@ import shutil
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import mounts
 from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError, failing
 from etcd_component.shared.io import files
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _PART = ".part"
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
@@ -70,13 +74,13 @@ class DirectoryStore:
         with failing(self.directory, "does not let a backup be deleted"):
             files.remove(self.directory / name)
 
-    def clean_up(self) -> None:
+    def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove the temporary files of copies that were killed."""
         self._require_disk()
         with failing(self.directory, "does not let a file be deleted"):
             for part in self.directory.glob(f"*{_PART}"):
                 with contextlib.suppress(FileNotFoundError):
-                    if time.time() - part.stat().st_mtime > ABANDONED:
+                    if is_own(part.stem) and time.time() - part.stat().st_mtime > ABANDONED:
                         part.unlink()
 
     def _require_disk(self) -> None:

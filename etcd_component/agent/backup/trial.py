@@ -19,7 +19,7 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.system import mounts, systemd
 from etcd_component.shared.backups.backup_names import TESTED, BackupName
 from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned
-from etcd_component.shared.backups.storing import clean_up, not_pruned
+from etcd_component.shared.backups.storing import Target, not_pruned
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, warn
 from etcd_component.shared.machine.paths import PROGRAM, RUN, Paths
@@ -120,13 +120,14 @@ def run(run: Run) -> None:
     work = _work(run.paths)
     request = json.loads((work / "request").read_text(encoding="utf-8"))
     results = {
-        name: asdict(_try(target, _file_name(cluster, request["stack"]), request["witness"], work))
+        name: asdict(_try(target, cluster, request["stack"], request["witness"], work))
         for name, target in request["targets"].items()
     }
     (work / "results").write_text(json.dumps(results), encoding="utf-8")
 
 
-def _try(target: Mapping[str, Any], name: str, witness: str, work: Path) -> Result:
+def _try(target: Mapping[str, Any], cluster: str, stack: str, witness: str, work: Path) -> Result:
+    name = _file_name(cluster, stack)
     original, copy = work / "original", work / name
     original.write_bytes(_CONTENT)
     try:
@@ -155,7 +156,9 @@ def _try(target: Mapping[str, Any], name: str, witness: str, work: Path) -> Resu
         if target["kind"] != "s3":
             return Result(problem or not_pruned(error))
         return Result(problem, not_pruned(error))
-    return Result(problem, clean_up(store) if is_pruned(target) else "")
+    return Result(
+        problem, Target("", cluster, store, stack).clean_up() if is_pruned(target) else ""
+    )
 
 
 def _file_name(cluster: str, stack: str) -> str:

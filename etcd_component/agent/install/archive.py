@@ -98,9 +98,7 @@ def working_directory() -> Iterator[Path]:
     Other file systems may be mounted with noexec.
     """
     files.make_directory(VERSIONS)
-    # Left behind by killed runs.
-    for old in VERSIONS.glob(".new-*"):
-        files.discard(old)
+    files.discard_temporary(VERSIONS, ".new-")
     with tempfile.TemporaryDirectory(prefix=".new-", dir=VERSIONS) as made:
         yield Path(made)
 

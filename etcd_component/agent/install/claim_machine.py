@@ -14,6 +14,7 @@ from etcd_component.agent.member import (
     attempt,
     boot,
     data_directory,
+    drift,
     former_files,
     pin,
     succession,
@@ -125,4 +126,4 @@ def _clear_former(subject: Subject) -> None:
     else:
         say(f"{held} claimed this machine but never joined; it is free for {name}")
     uninstall.remove_services(paths)
-    files.remove(*paths.member_files, *paths.etc.glob("as-put.*"))
+    files.remove(*paths.member_files, *drift.all_notes(paths))

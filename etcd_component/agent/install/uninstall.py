@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import os
 import pwd
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -164,8 +162,8 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         removal.keep(f"Its data remains in {removal.data}: {missing.point} is not mounted.")
     elif removal.real and removal.real.is_dir():
         _remove_data(removal)
-    if removal.name:
-        _remove_uploads(removal.name)
+    if claimed := claim_file.read(paths):
+        own_files.remove_uploads(removal.name, claimed.address)
     if missing := mounts.missing(paths.snapshots):
         removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
     elif removal.is_known and paths.snapshots.is_dir():
@@ -281,15 +279,6 @@ def _clear_snapshot_directory(removal: _Removal) -> None:
         removal.keep(f"Its snapshots remain in {paths.snapshots}.")
     else:
         files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
-
-
-def _remove_uploads(name: str) -> None:
-    """Delete uploaded archives and snapshots that were never used, from the login's home."""
-    # Root may have no access to a home on NFS, which must not stop the removal.
-    with contextlib.suppress(OSError, KeyError, ValueError):
-        home = pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0)).pw_dir
-        files.remove(*Path(home).glob(f"etcd-*-{name}-*.tar.gz"))
-        files.remove(*Path(home, ".etcd-node").glob(f"{name}-*-restore-*.db"))
 
 
 def _remove_what_is_shared(removal: _Removal) -> None:

@@ -19,9 +19,14 @@ def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:
     files.atomic_write(paths.etc / f"as-put.{which}", lines)
 
 
+def all_notes(paths: Paths) -> list[Path]:
+    """The files in which steps may have saved checksums."""
+    return [paths.etc / f"as-put.{step}" for step in ("config", "pigsty", "tls")]
+
+
 def changed_files(paths: Paths) -> list[str]:
     """The files that were changed or deleted since they were installed."""
-    return [path for note in sorted(paths.etc.glob("as-put.*")) for path in _changed(note)]
+    return [path for note in all_notes(paths) for path in _changed(note)]
 
 
 def is_as_put(paths: Paths, *steps: str) -> bool:

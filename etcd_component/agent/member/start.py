@@ -87,7 +87,7 @@ def stamp(run: Run) -> None:
         user_namespaces.adapt_unit(paths)
         # What an interrupted defragmentation has left is as large as the database, and etcd 3.7.3
         # no longer deletes it: https://github.com/etcd-io/etcd/pull/22341
-        files.remove(*(instance.data / "member" / "snap").glob("db.tmp.*"))
+        files.remove(*files.matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
     except (Refusal, OSError) as error:
         # The checks below must run in any case.
         complain(str(error))

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_directory
+from etcd_component.agent.monitor import own_files
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import make_user
 from etcd_component.shared.io import files
@@ -28,35 +29,33 @@ from etcd_component.shared.machine.paths import UNITS
 from etcd_component.shared.protocol.sections import sections
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from etcd_component.agent.monitor.options import FilesOptions
     from etcd_component.agent.runtime.frame import Run
 
 _END = "--- end"
 _NAME = re.compile(r"[A-Za-z0-9._-][A-Za-z0-9._/-]*")
-_FOLDERS = {
-    "config": ("targets", "targets-node", "rules"),
-    "dashboards": ("dashboards",),
-    "secrets": ("pki", "tls", "login"),
-}
-"""For each kind of files that are installed together: directories whose other files are removed."""
 
 
 def run(run: Run[FilesOptions]) -> None:
     """Install the files. Raises Refusal if the input is incomplete; then nothing changes."""
     kind = run.options.kind
-    if kind not in _FOLDERS:
+    if kind not in own_files.FOLDERS:
         refuse(f"there are no files of the kind `{kind}`")
     desired = parse(run.stdin)
     if kind == "config" and not run.options.data:
         refuse("`files --kind config` needs --data")
     make_user(USER, "etcd-monitor")
+    # They are listed before they are written, so that those of an interrupted run are known too.
+    installed = own_files.names() | (desired.keys() - {STORE, ALERTS})
+    own_files.record(installed)
     for name, text in desired.items():
         _put(name, text, kind)
     # Removes the targets and keys of deleted clusters.
-    for folder in _FOLDERS[kind]:
-        _remove_others(CONFIGURATION / folder, desired)
+    outdated = {
+        name for name in installed - desired.keys() if name.split("/")[0] in own_files.FOLDERS[kind]
+    }
+    own_files.remove(outdated)
+    own_files.record(installed - outdated)
     if kind == "config":
         _own_data_directory(Path(run.options.data))
         systemd.require("daemon-reload")
@@ -91,15 +90,6 @@ def _put(name: str, text: str, kind: str) -> None:
     # Only the monitor's user can read secrets.
     mode, user = (0o600, USER) if kind == "secrets" else (0o644, "root")
     files.atomic_write(path, text, mode, user, user)
-
-
-def _remove_others(folder: Path, desired: Collection[str]) -> None:
-    for path in list(files.walk(folder)):
-        if path.relative_to(CONFIGURATION).as_posix() not in desired:
-            files.remove(path)
-    for inside, _, _ in os.walk(folder, topdown=False):
-        if Path(inside) != folder:
-            files.remove_if_empty(Path(inside))
 
 
 def _own_data_directory(data: Path) -> None:

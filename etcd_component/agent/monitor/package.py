@@ -54,9 +54,7 @@ def run(_: Run[Options]) -> None:
     The package starts its own service, which needs no password, so it is disabled. A marker file
     shows an interrupted installation, after which that service could start at the next boot.
     """
-    # Left behind by killed runs.
-    for old in CONFIGURATION.glob(".apt-*"):
-        files.discard(old)
+    files.discard_temporary(CONFIGURATION, ".apt-")
     here = _version_here()
     whole = all(os.access(program, os.X_OK) for program in PROGRAMS)
     if here and whole and not INSTALLING.exists():

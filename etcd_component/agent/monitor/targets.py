@@ -47,12 +47,9 @@ def parse(text: str) -> list[Target]:
 
 def desired() -> list[str]:
     """The addresses in the target files, sorted."""
-    texts = [
-        files.read_text(path)
-        for folder in ("targets", "targets-node")
-        for path in files.walk(CONFIGURATION / folder)
-        if path.suffix == ".yml"
-    ]
+    # Only those that the scrape jobs name: an administrator may keep a copy beside them.
+    scraped = re.findall(r"/(targets(?:-node)?/\S+\.yml)", recorded(CONFIGURATION / "scrape.yml"))
+    texts = [files.read_text(CONFIGURATION / name) for name in set(scraped)]
     return sorted(re.findall(r"^  - '?([^']*?)'?$", "\n".join(texts), re.MULTILINE))
 
 

@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_directory
-from etcd_component.agent.monitor import data_disk
+from etcd_component.agent.member.own_files import kept_files
+from etcd_component.agent.monitor import data_disk, own_files
 from etcd_component.agent.system import drop_ins, locking, mounts, process, service_account, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say, warn
@@ -14,6 +15,9 @@ from etcd_component.shared.machine.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
+    FORMAT,
+    INSTALLED,
+    INSTALLING,
     MADE_PARENT,
     OWNER,
     PROGRAM,
@@ -41,7 +45,7 @@ def run(run: Run[RemovalOptions]) -> None:
         warn(f"the user {USER} cannot be removed")
     files.remove(PROGRAM, *RUN.glob("*.started"))
     locking.forget(RUN, "software", "monitor")
-    say(f"the monitor was removed from this machine.{kept}")
+    say(f"the monitor was removed from this machine.{kept}{kept_files([CONFIGURATION])}")
 
 
 def _remove_units() -> None:
@@ -72,10 +76,9 @@ def _remove_data(*, remove: bool) -> str:
 
 def _remove_configuration() -> None:
     """Remove the configuration, the claim last, so that an interrupted run can be repeated."""
-    if not CONFIGURATION.is_dir():
-        return
-    for path in CONFIGURATION.iterdir():
-        if path != OWNER:
-            files.remove_tree(path)
-    files.remove(OWNER)
+    own_files.remove(own_files.names())
+    for folders in own_files.FOLDERS.values():
+        files.remove_if_empty(*(CONFIGURATION / folder for folder in folders))
+    files.discard_temporary(CONFIGURATION, ".apt-")
+    files.remove(INSTALLED, INSTALLING, DATA, REAL_DATA, MADE_PARENT, FORMAT, OWNER)
     files.remove_if_empty(CONFIGURATION)

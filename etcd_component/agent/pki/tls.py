@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
-import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.member import attempt, readiness
+from etcd_component.agent.member import attempt, own_files, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
 from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
@@ -46,12 +46,9 @@ def run(run: Run[TlsOptions]) -> None:
     files.make_directory(paths.etc)
     kept = kept_certificate.read(paths, state) if run.options.keep_certificate else {}
     run.result.kept_certificate = kept.get("server.crt", "")
-    last = files.link_target(paths.pki)
-    # Including those of killed runs: only the linked directory is in use.
-    for old in paths.etc.glob("pki-*"):
-        if old != paths.etc / last:
-            files.discard(old)
-    new = Path(tempfile.mkdtemp(prefix="pki-", dir=paths.etc))
+    former = own_files.pki_directories(paths)
+    _discard_unused(paths, former)
+    new = own_files.new_pki_directory(paths)
     try:
         _write(new, {**sections(run.stdin), **kept})
         _refuse_unfit(new)
@@ -68,12 +65,9 @@ def run(run: Run[TlsOptions]) -> None:
     except BaseException:
         # An incomplete directory is useless and takes space. If the run was interrupted just after
         # the switch, the directory is in use and is kept.
-        if files.link_target(paths.pki) != new.name:
-            files.discard(new)
+        _discard_unused(paths, [new])
         raise
-    # The link may have been changed by hand to another directory.
-    if last.startswith("pki-") and "/" not in last:
-        files.discard(paths.etc / last)
+    _discard_unused(paths, former)
     if restarts:
         # The process is still waiting for the others with the CA that it was started with.
         systemd.systemctl("try-restart", "--no-block", ALONE, paths.unit)
@@ -108,6 +102,13 @@ def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> 
     if state.has_membership and not has_expired:
         certificate_trial.check_new_certificate(Instance.load(paths), state, new, options)
     return False
+
+
+def _discard_unused(paths: Paths, directories: list[Path]) -> None:
+    """Delete these directories of certificates, except the one that the link leads to."""
+    for directory in directories:
+        if os.path.realpath(directory) != os.path.realpath(paths.pki):
+            files.discard(directory)
 
 
 def _write(new: Path, parts: Mapping[str, str]) -> None:

@@ -127,7 +127,7 @@ def uninstall(paths: Paths) -> None:
     removed = [name for name in paths.exporter_units if systemd.remove_unit(UNITS / name)]
     if removed:
         systemd.require("daemon-reload")
-    files.remove(paths.metrics, *paths.metrics.parent.glob(f"{paths.metrics.name}.*"))
+    files.remove(paths.metrics)
 
 
 def _stop_exporting(paths: Paths) -> None:
@@ -139,12 +139,8 @@ def _stop_exporting(paths: Paths) -> None:
     if not former:
         return
     name = f"etcd-{paths.cluster}.prom"
-    # A killed run may have left a temporary file.
-    for path in (Path(former) / name, *Path(former).glob(f"{name}.*")):
-        if path.is_dir() and not path.is_symlink():
-            files.discard(path)
-        else:
-            files.remove(path)
+    files.remove(Path(former, name))
+    files.discard_temporary(Path(former), f"{name}.")
 
 
 def units_in_use(paths: Paths) -> str:

@@ -24,7 +24,7 @@ def label(number: int) -> str:
 def former_data(instance: Instance, numbers: range) -> list[Path]:
     """The data that the restores of these numbers have replaced."""
     matches = (
-        (re.fullmatch(r"member\.before-restore-(\d+)-.*", path.name), path)
+        (re.fullmatch(r"member\.before-restore-(\d+)-\d{8}-\d{6}(-\d+)?", path.name), path)
         for path in instance.real.iterdir()
     )
     return sorted(path for match, path in matches if match and int(match[1]) in numbers)

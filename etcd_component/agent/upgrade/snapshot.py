@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import software
+from etcd_component.agent.member import own_files, software
 from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.system import mounts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
@@ -79,7 +79,7 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
     for directory in (SNAPSHOTS, paths.snapshots):
         files.make_directory(directory, files.PRIVATE)
     # Left behind by killed runs.
-    files.remove(*paths.snapshots.glob("before-*.part"))
+    files.remove(*own_files.snapshots(paths, ".part"))
     purpose = f"the snapshot before the {event}"
     disks.require_space(purpose, paths.snapshots, size, "; no changes were made", stays=True)
     file = paths.snapshots / file_name
@@ -91,7 +91,7 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
         files.move(part, file)
     finally:
         files.remove(part)
-    taken = [(path.stat().st_mtime, path.name) for path in paths.snapshots.glob("before-*.db")]
+    taken = [(path.stat().st_mtime, path.name) for path in own_files.snapshots(paths)]
     files.remove(*(paths.snapshots / old for old in outdated(taken)))
     say(f"{name}: snapshot before the {event} in {file} ({contents})")
 

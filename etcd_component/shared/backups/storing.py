@@ -10,6 +10,7 @@ from pathlib import Path
 
 from etcd_component.shared.backups.backup import Keep, outdated
 from etcd_component.shared.backups.backup_names import (
+    MANIFEST,
     TESTED,
     VERIFIED,
     Backup,
@@ -132,14 +133,18 @@ class Target:
     def prune(self, keep: Keep) -> None:
         """Delete what the rules no longer keep. Raises StoreError.
 
-        It only warns of a key that may not delete, and of unfinished uploads that stay.
+        It only warns of a key that may not delete, and of backups and uploads that stay.
         """
         doing(f"pruning {self}")
         try:
-            self._remove_outdated(keep)
+            if errors := self._remove_outdated(keep):
+                warn(
+                    f"target {self.name}: old backups are kept until their manifests can be"
+                    f" fetched: {errors[0]}"
+                )
         except DeleteDenied as error:
             warn(f"target {self.name}: {not_pruned(error)}")
-        if problem := clean_up(self.store):
+        if problem := self.clean_up():
             warn(f"target {self.name}: {problem}")
 
     def prune_first(self, keep: Keep) -> None:
@@ -148,27 +153,48 @@ class Target:
         with contextlib.suppress(StoreError, OSError):
             self._remove_outdated(keep)
 
-    def _remove_outdated(self, keep: Keep) -> None:
+    def clean_up(self) -> str:
+        """Remove what interrupted uploads left. Returns why that failed; empty if it did not."""
+        try:
+            self.store.clean_up(self._is_own)
+        except StoreError as error:
+            return f"unfinished uploads could not be deleted: {error}"
+        return ""
+
+    def _is_own(self, file: str) -> bool:
+        name, _ = split(file)
+        return name is not None and (name.cluster, name.stack) == (self.cluster, self.stack)
+
+    def _remove_outdated(self, keep: Keep) -> list[StoreError]:
+        """Returns an error for each backup that stays because its manifest cannot be fetched."""
         held = self.listing()
         present = [backup for backup in held.backups if not backup.is_ahead]
-        for backup in outdated(present, keep):
-            if self._has_unknown_format(backup):
+        unwanted = {backup.name: [*backup.files] for backup in outdated(present, keep)}
+        for file in held.incomplete:
+            name, _ = split(file)
+            if name and time.time() - name.taken > ABANDONED:
+                unwanted.setdefault(name, []).append(file)
+        errors = []
+        for name, parts in unwanted.items():
+            manifest = f"{name}{MANIFEST}"
+            try:
+                if manifest in parts and self._has_unknown_format(manifest):
+                    continue
+            except StoreError as error:
+                errors.append(error)
                 continue
             with contextlib.suppress(Locked):
-                for name in backup.files:
-                    self.store.remove(name)
-        for name in held.incomplete:
-            if _is_abandoned(name):
-                with contextlib.suppress(Locked):
-                    self.store.remove(name)
+                for file in parts:
+                    self.store.remove(file)
+        return errors
 
-    def _has_unknown_format(self, backup: Backup) -> bool:
-        """Whether another release wrote it, which alone knows what belongs to it."""
+    def _has_unknown_format(self, manifest: str) -> bool:
+        """Whether another release wrote it, which alone knows its files. Raises StoreError."""
         # /tmp may be on the full disk that is being pruned.
         with scratch.directory("etcd-prune-") as work:
             try:
-                Manifest.parse(files.read_text(self._get(backup.manifest, Path(work, "manifest"))))
-            except (StoreError, ValueError) as error:
+                Manifest.parse(files.read_text(self._get(manifest, Path(work, "manifest"))))
+            except ValueError as error:
                 return isinstance(error, UnknownSchema)
         return False
 
@@ -179,17 +205,3 @@ def not_pruned(error: StoreError) -> str:
         f"old backups could not be deleted: {error}. If a lifecycle rule or another program"
         " deletes them, set `prune: false` on the target"
     )
-
-
-def clean_up(store: Store) -> str:
-    """Remove what interrupted uploads left. Returns why that failed; empty if it did not."""
-    try:
-        store.clean_up()
-    except StoreError as error:
-        return f"unfinished uploads could not be deleted: {error}"
-    return ""
-
-
-def _is_abandoned(file: str) -> bool:
-    name, _ = split(file)
-    return name is not None and time.time() - name.taken > ABANDONED

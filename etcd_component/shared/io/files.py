@@ -307,6 +307,21 @@ def discard(directory: Path) -> None:
             synchronize(directory.parent)
 
 
+def discard_temporary(parent: Path, prefix: str) -> None:
+    """Delete the private directories that `tempfile` made with this prefix in killed runs."""
+    for path in matching(parent, rf"{re.escape(prefix)}[a-z0-9_]{{8}}"):
+        if path.lstat().st_mode & 0o777 == PRIVATE:
+            discard(path)
+
+
+def matching(directory: Path, pattern: str) -> list[Path]:
+    """The entries whose whole name matches a regular expression; none without the directory.
+
+    Use it to find what to delete: a glob also matches the names that people give their copies.
+    """
+    return sorted(path for path in directory.glob("*") if re.fullmatch(pattern, path.name))
+
+
 def remove_if_empty(*directories: Path) -> None:
     """Remove the directories that are empty."""
     for path in directories:

@@ -45,7 +45,7 @@ class MemoryStore:
             raise Locked(name)
         self.contents.pop(name, None)
 
-    def clean_up(self) -> None:
+    def clean_up(self, _) -> None:
         pass
 
     @property

@@ -8,7 +8,7 @@ import os
 from typing import TYPE_CHECKING, Any, BinaryIO, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
 
@@ -51,8 +51,11 @@ class Store(Protocol):
     def remove(self, name: str) -> None:
         """Delete a file; one that is gone is fine. Raises Locked, DeleteDenied, StoreError."""
 
-    def clean_up(self) -> None:
-        """Remove what interrupted uploads left, if they are older than a day. Raises StoreError."""
+    def clean_up(self, is_own: Callable[[str], bool]) -> None:
+        """Remove what interrupted uploads left, if they are older than a day. Raises StoreError.
+
+        Others may upload here too, so `is_own` is asked with the name that the file was to get.
+        """
 
 
 _KINDS = {"s3", "sftp"}

@@ -13,11 +13,15 @@ import shutil
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from etcd_component.shared.backups import stores
 from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError
 from etcd_component.shared.backups.stores.sftp_session import Ended, Session
 from etcd_component.shared.machine import scratch
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _PART = ".part"
 _HOST = "backups"
@@ -99,11 +103,11 @@ class SftpStore:
         if name in self._all():
             self._run(f"cd {_quoted(self.directory)}", f"rm {name}")
 
-    def clean_up(self) -> None:
+    def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove the temporary files of uploads that were interrupted."""
         for name in self._all():
-            match = re.search(rf"\.(\d+)\.[0-9a-f]+{re.escape(_PART)}$", name)
-            if match and time.time() - int(match[1]) > ABANDONED:
+            match = re.fullmatch(rf"(.+)\.(\d+)\.[0-9a-f]+{re.escape(_PART)}", name)
+            if match and is_own(match[1]) and time.time() - int(match[2]) > ABANDONED:
                 self.remove(name)
 
     def _all(self) -> dict[str, int]:

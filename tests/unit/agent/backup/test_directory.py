@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError
+from etcd_component.shared.backups.storing import Target
 
 
 @pytest.fixture
@@ -55,7 +56,7 @@ def test_a_copy_that_is_under_way_is_neither_listed_nor_deleted(store):
     for name in ("old.part", "new.part"):
         (store.directory / name).touch()
     os.utime(store.directory / "old.part", (0, 0))
-    store.clean_up()
+    store.clean_up(lambda _: True)
     assert [file.name for file in store.directory.iterdir()] == ["new.part"]
     assert store.files() == {}
 
@@ -64,3 +65,14 @@ def test_a_file_that_the_cache_of_nfs_does_not_show_yet_counts(store, source, mo
     monkeypatch.setattr(os, "link", Mock(side_effect=OSError(errno.EEXIST, "exists")))
     with pytest.raises(AlreadyThere):
         store.put("one", source)
+
+
+def test_only_the_unfinished_copies_of_this_cluster_and_stack_are_deleted(store):
+    own = "etcd-20200101T000000Z-r1-0123abcd.db.part"
+    theirs = {"base.tar.part", f"my-{own}", own.replace("0123abcd", "ffffffff")}
+    store.directory.mkdir()
+    for name in (own, *theirs):
+        (store.directory / name).touch()
+        os.utime(store.directory / name, (0, 0))
+    assert Target("local", "etcd", store, "0123abcd").clean_up() == ""
+    assert {file.name for file in store.directory.iterdir()} == theirs

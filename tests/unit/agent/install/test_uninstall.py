@@ -10,7 +10,7 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory, pin, unit_names
-from etcd_component.agent.runtime import frame, node_state
+from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import mounts
 from etcd_component.agent.system.service_account import COMMENT
@@ -112,7 +112,9 @@ def test_removal_by_hand_needs_the_name_and_a_confirmation(joined, word, options
     joined.refuses(f"{word} {options}", "nothing was removed. To confirm")
 
 
-@pytest.mark.parametrize("leftover", [f"units/{UNIT}", "snapshots/etcd/before-3.6.16.db"])
+@pytest.mark.parametrize(
+    "leftover", [f"units/{UNIT}", "snapshots/etcd/before-3.6.16-from-3.5.35.db"]
+)
 def test_leftovers_without_a_claim_are_only_removed_with_a_confirmation(system, leftover):
     system.write(system.root / leftover, OUR_UNIT)
     system.changes_nothing(ERASE)
@@ -151,7 +153,7 @@ def test_unit_behind_ours_stays_enabled(joined, etcd):
 
 def test_data_snapshots_programs_and_user_stay_by_default(joined):
     joined.add_user("etcd", COMMENT)
-    snapshot = joined.paths.snapshots / "before-3.6.16.db"
+    snapshot = joined.paths.snapshots / "before-3.6.16-from-3.5.35.db"
     joined.write(snapshot, "keys")
     joined.run("uninstall --owner ours")
     assert node_state.holds_member(joined.data)
@@ -198,6 +200,35 @@ def test_member_whose_data_stays_is_stopped_cleanly_and_keeps_its_former_files(j
 def test_no_archive_is_deleted_from_a_machine_without_an_instance(system):
     system.write(system.home / "etcd-backup--old.tar.gz", "theirs")
     system.changes_nothing(ERASE)
+
+
+def test_files_whose_names_only_resemble_ours_are_kept(joined):
+    own, home = joined.paths, joined.home
+    label = f"etcd-1-{claim_file.read(own).address}"
+    ours = [
+        home / f"etcd-3.6.16-{label}.tar.gz",
+        home / f"etcd-3.6.16-{label}-1-repair-2-restore-3.tar.gz",
+        home / f".etcd-node/{label}-restore-1.db",
+        own.snapshots / "before-adoption.db.part",
+        own.etc / "pki-0123456789abcdef/server.key",
+    ]
+    theirs = [
+        home / "etcd-backup-etcd-1-2026-12-28.tar.gz",
+        home / "etcd-3.6.16-etcd-1-data.tar.gz",
+        home / f"etcd-3.6.16-{label}-20261228.tar.gz",
+        home / f"etcd-3.6.16-my-{label}.tar.gz",
+        home / ".etcd-node/etcd-1-before-restore-1.db",
+        own.snapshots / "before-maintenance.db",
+        own.etc / "pki-backup/server.key",
+        own.etc / "etcd.yaml.20261228",
+        own.etc / "as-put.bak",
+        paths.VERSIONS / "3.6.16-patched/bin/etcd",
+        paths.VERSIONS / ".new-compiled/etcd",
+    ]
+    for file in (*ours, *theirs):
+        joined.write(file, "content")
+    joined.run(f"{ERASE} --remove-software")
+    assert [file for file in (*ours, *theirs) if file.exists()] == theirs
 
 
 def test_former_files_stay_on_a_machine_without_an_instance(system):

@@ -15,8 +15,7 @@ from etcd_component.agent.system.waits import Waits
 def remove(machine, monkeypatch, capsys):
     """Uninstalls a stopped member whose last backup was killed, and returns the message."""
     monkeypatch.setattr(exporter, "UNITS", machine.root / "units")
-    for name in ("_remove_uploads", "_remove_what_is_shared"):
-        monkeypatch.setattr(uninstall, name, lambda _: None)
+    monkeypatch.setattr(uninstall, "_remove_what_is_shared", lambda _: None)
     for name in ("forget", "forget_if_free"):
         monkeypatch.setattr(locking, name, lambda *_: None)
     machine.configure("membership\n")

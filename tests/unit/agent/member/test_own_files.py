@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
 OURS = (
     "etcd.yaml settings.yaml membership.yaml peers left rejoin rejoin-begun repair former-peer-url"
-    " etcd.yaml.before identity found-parent declared as-put.tls as-put.config etcd.yaml.123"
-    " claim.77 pki.9"
+    " etcd.yaml.before identity found-parent declared as-put.tls as-put.config"
+    " .etcd.yaml.8388608.new .pki.8388608.new"
 )
 
 
@@ -29,9 +29,9 @@ def instance_paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     (result.etc / "claim").write_text("name=etcd-1\n")
     for name in OURS.split():
         (result.etc / name).touch()
-    (result.etc / "pki-Ab_1").mkdir()
-    (result.etc / "pki-Ab_1/server.key").touch()
-    (result.etc / "pki").symlink_to("pki-Ab_1")
+    (result.etc / "pki-ab_1cd23").mkdir()
+    (result.etc / "pki-ab_1cd23/server.key").touch()
+    (result.etc / "pki").symlink_to("pki-ab_1cd23")
     return result
 
 
@@ -62,9 +62,15 @@ def test_uninstall_removes_etcd_versions_and_keeps_other_programs(
     versions = tmp_path / "versions"
     monkeypatch.setattr(own_files, "VERSIONS", versions)
     monkeypatch.setattr(own_files, "SOFTWARE", tmp_path)
-    for name in ("3.6.16/bin/etcd", "3.6.16/bin/etcdctl", "3.5.1/bin/etcd", ".new-x/all/etcd"):
+    for name in (
+        "3.6.16/bin/etcd",
+        "3.6.16/bin/etcdctl",
+        "3.5.1/bin/etcd",
+        ".new-ab_1cd23/all/etcd",
+    ):
         (versions / name).parent.mkdir(parents=True, exist_ok=True)
         (versions / name).touch()
+    (versions / ".new-ab_1cd23").chmod(0o700)
     (versions / "preinstalled/bin").mkdir(parents=True)
     (versions / "preinstalled/bin/etcd").symlink_to("/usr/bin/etcd")
     (versions / "3.4.1").symlink_to("preinstalled")

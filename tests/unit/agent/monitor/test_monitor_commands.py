@@ -94,6 +94,7 @@ def test_unit_requires_the_disk_behind_a_link(free):
 
 # ---- files and software
 
+SCRAPE = "- /etc/etcd-monitor/targets/etcd.yml\n"
 RULES = "--- rules/a.yml\ngroups: []\n--- end\n"
 
 
@@ -112,9 +113,25 @@ def test_files_of_a_wrong_call_are_not_installed(monitor, options, stdin, messag
 
 def test_only_files_that_are_no_longer_declared_are_deleted(monitor):
     rules = monitor_paths.CONFIGURATION / "rules"
-    monitor.write(rules / "former.yml", "")
-    monitor.run(f"files --kind config --data {monitor.data}", RULES)
-    assert [*rules.iterdir()] == [rules / "a.yml"]
+    monitor.write(rules / "theirs.yml", "")
+    for text in (RULES.replace("a.yml", "former.yml"), RULES):
+        monitor.run(f"files --kind config --data {monitor.data}", text)
+    monitor.run("files --kind secrets", "--- end\n")
+    assert sorted(rules.iterdir()) == [rules / "a.yml", rules / "theirs.yml"]
+
+
+def test_uninstall_knows_the_files_of_release_0_5_and_names_the_others(monitor, capsys):
+    directory = monitor_paths.CONFIGURATION
+    monitor_paths.INSTALLED.unlink()
+    monitor.write(directory / "scrape.yml", SCRAPE)
+    ours = ("targets/etcd.yml", "pki/etcd/client.key", "dashboards/vmui/2-etcd-1.json")
+    theirs = ("dashboards/vmui/1-postgres.json", "notes.txt", "rules/patroni.yml")
+    for name in (*ours, *theirs):
+        monitor.write(directory / name, "")
+    monitor.run("uninstall --yes --remove-data")
+    kept = ", ".join(str(directory / name) for name in theirs)
+    assert f"Other files were kept: {kept}." in capsys.readouterr().out
+    monitor.run(claim(monitor))
 
 
 def test_directory_behind_a_changed_link_is_not_taken(monitor):
@@ -189,6 +206,7 @@ def test_server_that_keeps_crashing_fails_the_update(monitor, machine, monkeypat
 
 
 def test_target_that_is_never_loaded_fails_the_update(monitor):
+    monitor.write(monitor_paths.CONFIGURATION / "scrape.yml", SCRAPE)
     monitor.write(monitor_paths.CONFIGURATION / "targets/etcd.yml", "  - 10.0.0.2:2379\n")
     assert_fails_and_starts_again(monitor, STORE, "its targets still differ")
 
@@ -267,15 +285,15 @@ def test_user_is_removed_if_the_data_was_deleted_by_hand(monitor):
 
 
 def test_stack_can_finish_an_interrupted_removal(monitor, monkeypatch):
-    iterdir = Path.iterdir
+    unlink = Path.unlink
 
-    def interrupted(directory):
-        yield from iterdir(directory)
-        if directory == monitor_paths.CONFIGURATION:
+    def interrupted(file):
+        unlink(file)
+        if file == monitor_paths.FORMAT:
             raise InterruptedError
 
     with monkeypatch.context() as patch:
-        patch.setattr(Path, "iterdir", interrupted)
+        patch.setattr(Path, "unlink", interrupted)
         with pytest.raises(InterruptedError):
             monitor.run(ERASE)
     monitor.run(ERASE)
@@ -307,7 +325,7 @@ def test_other_files_than_the_configuration_leave_the_data_directory_alone(monit
 
 def test_directory_of_the_dashboards_stays_when_it_is_empty(monitor):
     dashboards = monitor_paths.CONFIGURATION / "dashboards"
-    monitor.write(dashboards / "former/etcd.json", "{}")
+    monitor.run("files --kind dashboards", "--- dashboards/former/etcd.json\n{}\n--- end\n")
     monitor.run("files --kind dashboards", "--- end\n")
     assert [*dashboards.iterdir()] == []
 

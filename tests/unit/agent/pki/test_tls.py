@@ -174,12 +174,13 @@ def test_new_certificate_replaces_the_former_one(
     assert sorted(installed_files(machine)) == [
         *("ca.crt", "revoked.crl", "server.crt", "server.key", "token.key", "token.pub")
     ]
-    (machine.paths.etc / "pki-killed").mkdir()
+    (machine.paths.etc / "pki-0123456789abcdef").mkdir()
+    (theirs := machine.paths.etc / "pki-20261228").mkdir()
     install_tls("etcd-2 (ended)", "tool", **second)
     result = installed_files(machine)
     assert sorted(result) == ["ca.crt", "revoked.crl", "server.crt", "server.key"]
     assert result["server.key"] == second["server_key"]
-    assert len(list(machine.paths.etc.glob("pki-*"))) == 1
+    assert set(machine.paths.etc.glob("pki-*")) == {machine.paths.pki.resolve(), theirs}
     assert machine.paths.pki.stat().st_mode & 0o777 == 0o755
     modes = {path.name: path.stat().st_mode & 0o777 for path in machine.paths.pki.iterdir()}
     assert modes == {**dict.fromkeys(result, 0o644), "server.key": 0o600}

@@ -142,7 +142,8 @@ def test_removing_the_exporter_deletes_its_units_and_metrics(
     machine: Machine, tmp_path: Path
 ) -> None:
     textfiles = tmp_path / "textfiles"
-    (textfiles / "etcd-etcd.prom.part").mkdir(parents=True)
+    (textfiles / "etcd-etcd.prom.ab_1cd23").mkdir(0o700, parents=True)
+    (textfiles / "etcd-etcd.prom.disabled").touch(0o700)
     (textfiles / "other.prom").write_text("")
     outside = tmp_path / "outside"
     outside.mkdir()
@@ -150,11 +151,12 @@ def test_removing_the_exporter_deletes_its_units_and_metrics(
     (textfiles / "etcd-etcd.prom.link").symlink_to(outside)
     machine.install(service=f"ExecStart=/x metrics --textfile {textfiles}", timer="[Timer]")
     (textfiles / "etcd-etcd.prom").write_text("")
-    for name in ("etcd.prom", "etcd.prom.123", "other.prom"):
+    for name in ("etcd.prom", ".etcd.prom.8388608.new", "other.prom"):
         (machine.run / name).write_text("")
     machine.install(remove=True)
     assert machine.installed == set()
-    assert [path.name for path in textfiles.iterdir()] == ["other.prom"]
+    assert {path.suffix for path in textfiles.glob("etcd-*")} == {".disabled", ".link"}
+    assert (textfiles / "other.prom").exists()
     assert [path.name for path in machine.run.iterdir()] == ["other.prom"]
     assert (outside / "kept").exists()
     machine.systemctl_calls.clear()

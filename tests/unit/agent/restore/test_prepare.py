@@ -104,7 +104,9 @@ def test_the_source_cannot_change_after_the_switch(instance, is_done):
 
 
 def test_the_former_data_of_an_unfinished_restore_is_not_deleted(instance):
-    copies = [instance.real / f"member.before-restore-{number}-x" for number in (1, 2, 3)]
+    copies = [
+        instance.real / f"member.before-restore-{number}-20260101-000000" for number in (1, 2, 3)
+    ]
     for copy in copies:
         copy.mkdir(parents=True)
     markers.note_restore_done(instance.paths, 1)

@@ -82,7 +82,10 @@ def test_abandoned_switch_restores_the_former_data(
     machine: Machine,
 ) -> None:
     instance = Instance.load(machine.paths)
-    member, former = instance.real / "member", instance.real / "member.before-restore-1-x"
+    member, former = (
+        instance.real / "member",
+        instance.real / "member.before-restore-1-20260101-000000",
+    )
     (member / "of").write_text("the backup")
     former.mkdir()
     (former / "of").write_text("before")
@@ -162,7 +165,9 @@ def test_join_gives_up_an_interrupted_switch_and_starts_what_is_left(
     markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0, is_switching=True))
     markers.note_stopped_for_restore(machine.paths)
     if had_data:
-        machine.write(machine.root / "data/member.before-restore-1-x/wal/0.wal", "former")
+        machine.write(
+            machine.root / "data/member.before-restore-1-20260101-000000/wal/0.wal", "former"
+        )
     formed = PeerReport(Peer("etcd-2", "https://10.0.0.2:2380"), PeerState(FORMED))
     started = []
     monkeypatch.setattr(join.peers, "observe", lambda *_: PeerReports((formed,)))

@@ -146,7 +146,19 @@ def save(machine: Machine, monkeypatch: pytest.MonkeyPatch, records: Any) -> Non
     monkeypatch.setattr(snapshot, "SNAPSHOTS", machine.paths.snapshots.parent)
     client = SimpleNamespace(connection=lambda _: SimpleNamespace(stream=lambda *_: records))
     session: Any = SimpleNamespace(endpoint="url", waits=Waits(), client=client, token_at=str)
-    snapshot.save(session, machine.paths, "etcd-1", "upgrade", "before-3.7.db", len(SNAPSHOT))
+    snapshot.save(
+        session, machine.paths, "etcd-1", "upgrade", "before-3.7.3-from-3.6.16.db", len(SNAPSHOT)
+    )
+
+
+def test_only_own_snapshots_are_pruned(machine, monkeypatch):
+    theirs = ["before-maintenance.db", "before-maintenance.db.part"]
+    ours = [f"before-3.6.{patch}-from-3.5.35.db" for patch in range(4)]
+    for name in (*theirs, *ours, "before-adoption.db.part"):
+        machine.write(machine.paths.snapshots / name, "data")
+    save(machine, monkeypatch, pieces(SNAPSHOT, 1000))
+    kept = {path.name for path in machine.paths.snapshots.iterdir()}
+    assert kept == {*theirs, *ours[2:], "before-3.7.3-from-3.6.16.db"}
 
 
 def test_only_the_complete_snapshot_stays(
@@ -154,7 +166,7 @@ def test_only_the_complete_snapshot_stays(
 ) -> None:
     save(machine, monkeypatch, pieces(SNAPSHOT, 1000))
     kept = {path.name: path.read_bytes() for path in machine.paths.snapshots.iterdir()}
-    assert kept == {"before-3.7.db": SNAPSHOT}
+    assert kept == {"before-3.7.3-from-3.6.16.db": SNAPSHOT}
 
 
 @pytest.mark.parametrize(

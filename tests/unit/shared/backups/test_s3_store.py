@@ -124,14 +124,21 @@ def upload(begun):
     return success(f"<Upload><Key>one</Key><Initiated>{begun}</Initiated></Upload>")
 
 
+@pytest.mark.parametrize(("prefix", "is_own"), [("", False), ("etcd/", True)])
+def test_an_old_upload_of_somebody_else_is_not_aborted(bucket, prefix, is_own):
+    bucket.answers = [upload("2020-01-01T00:00:00Z")]
+    replace(bucket.store, prefix=prefix).clean_up(lambda _: is_own)
+    assert bucket.methods == ["GET"]
+
+
 def test_only_an_old_upload_is_aborted_and_a_denial_is_reported(bucket):
     for begun in ("", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())):
         bucket.answers = [upload(begun)]
-        bucket.store.clean_up()
+        bucket.store.clean_up(lambda name: name == "one")
     assert bucket.methods == ["GET", "GET"]
     bucket.answers = [upload("2020-01-01T00:00:00Z"), DENIED]
     with pytest.raises(StoreError, match="grant it s3:AbortMultipartUpload"):
-        bucket.store.clean_up()
+        bucket.store.clean_up(lambda name: name == "one")
 
 
 # ---- temporary credentials

@@ -78,10 +78,10 @@ def test_a_missing_file_gives_no_copy_and_counts_as_deleted(store, tmp_path):
 def test_an_upload_that_is_under_way_is_not_deleted(store, tmp_path):
     recent = f"one.{time.time():.0f}.ab.part"
     (tmp_path / "server").mkdir()
-    for name in (recent, "one.1.ab.part", "two"):
+    for name in (recent, "one.1.ab.part", "two.1.ab.part", "two"):
         (tmp_path / "server" / name).touch()
-    store.clean_up()
-    assert stored(tmp_path).keys() == {recent, "two"}
+    store.clean_up(lambda name: name == "one")
+    assert stored(tmp_path).keys() == {recent, "two.1.ab.part", "two"}
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,7 @@ from etcd_component.shared.io.proxy import Proxy
 from etcd_component.shared.values.times import DAY
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from email.message import Message
     from pathlib import Path
 
@@ -126,14 +126,16 @@ class S3Store:
                 raise DeleteDenied(str(error)) from None
             raise
 
-    def clean_up(self) -> None:
+    def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Abort uploads in parts that were interrupted, because their parts cost space."""
         query = {"uploads": "", "prefix": self.prefix, "delimiter": "/"}
         following = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
         pages = self._pages(Request("GET", "s3:ListBucketMultipartUploads", query=query), following)
         for upload in [upload for page in pages for upload in page.findall("{*}Upload")]:
-            if _is_abandoned(upload):
-                self._abort(_text(upload, "Key"), _text(upload, "UploadId"))
+            key = _text(upload, "Key")
+            is_here = key.startswith(self.prefix)
+            if is_here and is_own(key[len(self.prefix) :]) and _is_abandoned(upload):
+                self._abort(key, _text(upload, "UploadId"))
 
     def _list(self, prefix: str) -> dict[str, int]:
         """Names and sizes of the objects whose keys begin so, except in "folders" below."""
