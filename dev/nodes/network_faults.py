@@ -63,6 +63,22 @@ def small_mtu(lab: Lab, number: int, size: int = 1400) -> AbstractContextManager
     return rules(lab, number, f"{chain} {large} -j DROP", f"{chain} -p icmp -j DROP")
 
 
+@contextlib.contextmanager
+def silent_name_server(lab: Lab, number: int, domain: str) -> Iterator[None]:
+    """The node must ask the DNS for this domain, and its name server on loopback never answers."""
+    saved = {
+        file: lab.exec(number, "cat", file).stdout for file in ("/etc/hosts", "/etc/resolv.conf")
+    }
+    with rules(lab, number, "INPUT -i lo -p udp --dport 53 -j DROP"):
+        try:
+            lab.exec(number, "tee", "/etc/resolv.conf", stdin="nameserver 127.0.0.1\n")
+            lab.exec(number, "sed", "-i", f"/{domain}/d", "/etc/hosts")
+            yield
+        finally:
+            for file, text in saved.items():
+                lab.exec(number, "tee", file, stdin=text)
+
+
 def _between_nodes(lab: Lab, *, outgoing: bool) -> str:
     chain = "OUTPUT -o eth0 ! -d" if outgoing else "INPUT -i eth0 ! -s"
     return f"{chain} {lab.naming.gateway}"

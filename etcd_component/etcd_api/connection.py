@@ -27,6 +27,7 @@ from etcd_component.etcd_api.errors import (
     PermissionDenied,
     UnexpectedAnswer,
     Unreachable,
+    Unresolved,
     etcd_error,
 )
 
@@ -73,7 +74,7 @@ def dial(
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or error
-        raise Unreachable(f"{host} cannot be resolved: {reason}") from None
+        raise Unresolved(f"{host} cannot be resolved: {reason}") from None
     errors: list[OSError] = []
     for family, kind, protocol, _, address in addresses:
         plain = None

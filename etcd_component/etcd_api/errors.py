@@ -15,6 +15,10 @@ class Unreachable(ApiError):
     """No HTTP response was received."""
 
 
+class Unresolved(Unreachable):
+    """The host's name could not be resolved, so nothing is known about the host."""
+
+
 class ConnectionRefused(Unreachable):
     """Every address of the host refused the connection."""
 

@@ -16,7 +16,7 @@ OUTAGES = frozenset({
 """The findings that say that a member does not serve, or why."""
 _OF_MEMBER = frozenset({
     *("no-answer", "not-healthy", "lag", "unit-down"),
-    *("unstarted", "is-learner", "not-joined", "defrag-failed"),
+    *("unstarted", "is-learner", "not-joined", "defrag-failed", "not-probed"),
 })  # fmt: skip
 """What a member shows if its machine or its network ails it."""
 _OF_CLUSTER = frozenset({"no-list"})

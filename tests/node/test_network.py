@@ -132,3 +132,16 @@ def test_failed_bootstrap_names_the_mtu(cluster, nodes):
     with faults.small_mtu(nodes, 10), faults.small_mtu(nodes, 11):
         two.join(1, founders=two.seqs)
         assert "drops packets above 1400" in two.join(2, founders=two.seqs, check=False).stderr
+
+
+def test_silent_name_server_is_named_and_no_probe_hangs(cluster, nodes):
+    three = cluster(3, addresses=lambda seq: f"m{seq}.lab.test")
+    hosts = "".join(f"{three.lab_address(seq)} {three.address(seq)}\n" for seq in three.seqs)
+    in_parallel(lambda seq: three.shell(seq, "cat >>/etc/hosts", stdin=hosts), three.seqs)
+    three.bootstrap()
+    with faults.silent_name_server(nodes, 12, "lab.test"):
+        assert parse(three.run(3, "facts").stdout).readings.unknown == ()
+        (line,) = causes(three).splitlines()
+        assert line.startswith("name-server etcd-3: etcd-3 cannot resolve m1.lab.test, m2.lab")
+        three.shell(3, "cat >>/etc/hosts", stdin=hosts)
+        eventually("etcd has read /etc/hosts again", lambda: causes(three) == "")

@@ -9,8 +9,9 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.system import host
+from etcd_component.agent.system import host, resolver
 from etcd_component.etcd_api import connection
+from etcd_component.etcd_api.errors import Unresolved
 from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import value_in
 
@@ -38,16 +39,17 @@ def instead(configuration: str, name: str | None, port: int | None) -> str:
 
 
 def _is_here(name: str) -> bool:
-    try:
-        infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        return False
-    return bool({info[4][0] for info in infos} & set(host.own_addresses()))
+    return bool({*(resolver.look_up(name) or ())} & {*host.own_addresses()})
 
 
 def dial(configuration: Path, name: str, port: int, seconds: float) -> socket.socket:
-    """Like `connection.dial`, for the member with this configuration file. Raises OSError too."""
+    """Like `connection.dial`, for the member with this configuration file. Raises OSError too.
+
+    A caller with less than the usual time, such as a probe, does not wait for a slow name server.
+    """
     local = instead(files.read_text(configuration), name, port)
+    if not local and seconds < connection.CONNECT_SECONDS and resolver.look_up(name) is None:
+        raise Unresolved(f"{name} cannot be resolved: the name server does not answer")
     if local in {"", LOOPBACK}:
         return connection.dial(local or name, port, seconds)
     # The peer port accepts only source addresses that the certificate has.

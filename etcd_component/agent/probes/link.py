@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.probes import packets, runner
-from etcd_component.agent.system import tcp
+from etcd_component.agent.system import resolver, tcp
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
@@ -43,13 +43,6 @@ _LEAST_TUNNEL = 1200
 _STALLED, _CLOSED = "stalled", "closed"
 
 
-def resolve(host: str) -> list[str]:
-    """The addresses of a host; none if the DNS takes too long."""
-    if tcp.plain(host):
-        return [tcp.plain(host)]
-    return runner.gather({host: partial(tcp.addresses_of, host)}, _STEP_SECONDS)[0].get(host, [])
-
-
 def to_client_port(peer: Peer) -> Link:
     """A connection as far as TCP. `peer` has the client URL."""
     return replace(_connect(peer)[0], is_peer_port=False)
@@ -72,9 +65,11 @@ def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
     """Like etcd, it is content with one address of several."""
     url = urlsplit(peer.url)
     host, port = url.hostname or "", url.port or 0
-    tries = {each: partial(tcp.handshake, each, port) for each in resolve(host)}
-    if not tries:
-        return Link(peer.name, host, port, links.UNRESOLVED), tcp.Handshake(links.UNRESOLVED)
+    addresses = resolver.look_up(host)
+    if not addresses:
+        failure = links.NO_NAME_SERVER if addresses is None else links.UNRESOLVED
+        return Link(peer.name, host, port, failure), tcp.Handshake(failure)
+    tries = {each: partial(tcp.handshake, each, port) for each in addresses}
     results, _ = runner.gather(tries, _STEP_SECONDS)
     address = max(results, key=lambda each: [*links.WORDS].index(results[each].outcome))
     outcome = results[address].outcome

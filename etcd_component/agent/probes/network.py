@@ -12,10 +12,11 @@ from urllib.parse import urlsplit
 
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.probes import link, runner
-from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system import host, resolver, systemd
 from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.diagnosis.links import BLOCKED, OPEN, REFUSED, Network
 from etcd_component.shared.io import files
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
@@ -40,6 +41,9 @@ def look(target: Target) -> Network:
     client = Client(target.paths.pki)
     own = urlsplit(target.peer_url)
     ports = (own.port or 0, urlsplit(target.client_url).port or 0)
+    # All names are looked up at once, so that a silent name server is waited for only once.
+    urls = (target.peer_url, *(each.url for each in target.peers))
+    addresses, *_ = for_each(_addresses, urls)
     is_settled = not target.is_preflight and _age(target.paths) >= _SETTLED_SECONDS
     listed = None if target.is_preflight else client.members_or_none(target.peer_url, _OWN_SECONDS)
     if listed:
@@ -51,16 +55,24 @@ def look(target: Target) -> Network:
         peers = [*target.peers, *([Peer(target.name, target.peer_url)] if is_settled else [])]
         alike = (each for each in target.peers if urlsplit(each.url).port == ports[0])
         clients = [Peer(each.name, f"{each.url.rpartition(':')[0]}:{ports[1]}") for each in alike]
+    if addresses is None:
+        # The only member has no other link that would show this.
+        clients.append(Peer(target.name, target.client_url))
     network = Network(
         links_to(target.paths, peers, clients),
         own.hostname or "",
-        tuple(link.resolve(own.hostname)) if own.hostname else (),
+        tuple(addresses or ()),
         ports,
         serving=tuple(sorted(host.listening_ports() & {*ports})) if is_settled else (),
         is_listed=bool(listed),
         is_preflight=target.is_preflight,
     )
     return _with_own_view(network, target, client, listed or ())
+
+
+def _addresses(url: str) -> list[str] | None:
+    name = urlsplit(url).hostname
+    return resolver.look_up(name) if name else []
 
 
 def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) -> tuple[Link, ...]:

@@ -130,18 +130,25 @@ def source_for(address: str) -> str:
 
 def addresses_of(name: str) -> list[str]:
     """The addresses that a name or an address resolves to for etcd: /etc/hosts first, then DNS."""
+    try:
+        return addresses_without_dns(name) or addresses_in_dns(name)
+    except (OSError, UnicodeError):
+        return []
+
+
+def addresses_without_dns(name: str) -> list[str]:
+    """The address itself, or those that /etc/hosts has for a name."""
     if plain(name):
         return [plain(name)]
     lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
     named = (fields[0] for fields in lines if name.lower() in map(str.lower, fields[1:]))
     # All resolvers ignore unusual notations such as 010.0.0.1.
-    if listed := [address for address in map(plain, named) if address]:
-        return listed
-    try:
-        infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        # Python rejects names with empty or too long labels.
-        return []
+    return [address for address in map(plain, named) if address]
+
+
+def addresses_in_dns(name: str) -> list[str]:
+    """Ask the system's resolver. Raises OSError, or UnicodeError for an empty or too long label."""
+    infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
     return sorted({plain(str(info[4][0])) for info in infos})
 
 

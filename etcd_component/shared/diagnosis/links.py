@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+NO_NAME_SERVER = "no-name-server"
 UNRESOLVED = "unresolved"
 NO_ROUTE = "no-route"
 FORBIDDEN = "forbidden"
@@ -18,6 +19,7 @@ FOREIGN = "foreign"
 ANSWERED = "answered"
 
 WORDS = {
+    NO_NAME_SERVER: "the name server does not answer",
     UNRESOLVED: "the name cannot be resolved",
     NO_ROUTE: "no route to host",
     FORBIDDEN: "blocked by an outgoing rule",
@@ -30,7 +32,7 @@ WORDS = {
     ANSWERED: "answered",
 }
 """For each outcome, in the order of how far the connection got."""
-BLOCKED = (UNRESOLVED, NO_ROUTE, FORBIDDEN, DROPPED, REJECTED)
+BLOCKED = (NO_NAME_SERVER, UNRESOLVED, NO_ROUTE, FORBIDDEN, DROPPED, REJECTED)
 
 
 @dataclass(frozen=True)

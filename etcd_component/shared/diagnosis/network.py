@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
     _Kind = Callable[[str, Sequence[Fault]], Cause]
 
+_OF_NAMES = (causes.no_name_server, causes.wrong_name)
+
 
 def rule(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
     """The causes in the network. A preflight only warns: the other machines may not be ready."""
@@ -101,7 +103,11 @@ def _of_itself(link: Link) -> _Kind | None:
     """The kinds that need no comparison with another link."""
     if link.loses_large_packets:
         return causes.small_mtu
-    kinds = {links.UNRESOLVED: causes.wrong_name, links.FORBIDDEN: causes.outgoing_rule}
+    kinds = {
+        links.NO_NAME_SERVER: causes.no_name_server,
+        links.UNRESOLVED: causes.wrong_name,
+        links.FORBIDDEN: causes.outgoing_rule,
+    }
     return kinds.get(link.outcome)
 
 
@@ -116,7 +122,9 @@ def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
         has_clients = own.is_listed and link.is_peer_port and links.OPEN in both_ports
         listens = link.port in other.serving if other else has_clients
         return causes.closed_port if listens else None
-    if link.outcome == links.TLS_FAILED:
+    # etcd looks up the names in a caller's certificate, so it rejects peers while it has no DNS.
+    lacks_dns = other and any(each.outcome == links.NO_NAME_SERVER for each in other.links)
+    if link.outcome == links.TLS_FAILED and not lacks_dns:
         return causes.tls_failure if other is None or link.port in other.serving else None
     return causes.foreign_listener if link.outcome == links.FOREIGN else None
 
@@ -131,12 +139,12 @@ def _cut_of(
         return around
     callers = {each.source for each in around if each.link.is_peer_port}
     is_unreached = all(other in callers for other, network in networks.items() if network.links)
-    return around if is_unreached and causes.wrong_name not in kinds else []
+    return around if is_unreached and kinds.isdisjoint(_OF_NAMES) else []
 
 
 def _place(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
     """The member on whose machine to look: for a path, the end that most such faults share."""
-    if kind in (causes.wrong_name, causes.outgoing_rule, causes.silent):
+    if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent):
         return fault.source
     if kind in (causes.closed_port, causes.foreign_listener):
         return fault.link.name

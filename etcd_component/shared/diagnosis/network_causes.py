@@ -114,6 +114,17 @@ def _blocking(key: str, name: str, faults: Sequence[Fault], action: Action, fix:
     return _cause(key, name, faults, problem, action, fix)
 
 
+def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
+    """A machine's lookups time out or fail, which says nothing about the names themselves."""
+    hosts = _and(each.link.host for each in faults)
+    problem = f"{name} cannot resolve {hosts}: its name server fails, or does not answer in time"
+    fix = (
+        f"bring back the name server of {name} (see /etc/resolv.conf there), or add {hosts} to its"
+        " /etc/hosts"
+    )
+    return _cause("name-server", name, faults, problem, Action.MEND_NETWORK, fix)
+
+
 def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
     """A member's name has no address on another machine, or a different one."""
     seen = (

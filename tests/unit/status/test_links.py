@@ -61,6 +61,11 @@ CUT = failing("13 23 31 32", links.DROPPED, PORTS)
         (failing("31 32", links.FORBIDDEN), "port-closed", "outgoing connections to port 2380"),
         (failing("31 32", links.DROPPED, PORTS), "peer-unreachable", "etcd-3 cannot reach etcd-1"),
         (failing("13 31", links.NO_ROUTE, PORTS), "peer-unreachable", "etcd-3 and etcd-1:"),
+        (
+            failing("31 32", links.NO_NAME_SERVER, PORTS) | failing("13 23", links.TLS_FAILED),
+            "name-server",
+            "bring back the name server of etcd-3",
+        ),
         (failing("31", links.UNRESOLVED, address=""), "peer-name", "cannot resolve m1"),
         (failing("31", links.REFUSED, address="10.9.9.9"), "peer-name", "m1 resolves to 10.9.9.9"),
         (failing("13 23", links.OPEN, loses_large_packets=True, mtu=1400), "mtu", "above 1400"),

@@ -1,0 +1,41 @@
+"""Name lookups with a time limit. The C library waits ten seconds for each silent name server."""
+
+from __future__ import annotations
+
+import contextlib
+import queue
+import socket
+import threading
+import time
+
+from etcd_component.agent.system import tcp
+
+_TRIES, _SECONDS = 2, 0.75
+"""Together less than the two seconds in which etcd must have connected to a peer by default."""
+_REMEMBERED = 8.0
+"""Seconds for which a failure is returned at once, so that a probe waits for it only once."""
+_failed_until: dict[str, float] = {}
+
+
+def look_up(name: str) -> list[str] | None:
+    """The addresses of a host, or none for an unknown name. None if no name server answers."""
+    if listed := tcp.addresses_without_dns(name):
+        return listed
+    if time.monotonic() < _failed_until.get(name, 0):
+        return None
+    answers: queue.SimpleQueue[list[str] | None] = queue.SimpleQueue()
+    # The second query makes up for a lost packet. A late answer to the first one counts too.
+    for _ in range(_TRIES):
+        threading.Thread(target=lambda: answers.put(_ask(name)), daemon=True).start()
+        with contextlib.suppress(queue.Empty):
+            if (addresses := answers.get(timeout=_SECONDS)) is not None:
+                return addresses
+    _failed_until[name] = time.monotonic() + _REMEMBERED
+    return None
+
+
+def _ask(name: str) -> list[str] | None:
+    try:
+        return tcp.addresses_in_dns(name)
+    except (OSError, UnicodeError) as error:
+        return None if getattr(error, "errno", 0) == socket.EAI_AGAIN else []
