@@ -25,6 +25,7 @@ from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.plan import adoption
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, LoginSettings, keys
+from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
 from etcd_component.state import backend
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export
@@ -168,12 +169,15 @@ class Stack:
     def _with_key(self, login: Login, file: str) -> Login:
         if file == AGENT:
             return replace(login, private_key=None, private_key_passphrase=None, agent=True)
+        agent, passphrase = os.environ.get(AGENT_VARIABLE), self._get("sshPrivateKeyPassphrase")
+        host = HostConfig(login.host, login.host, login.port, login.user)
         try:
-            key = keys.read_key(Path(file).expanduser(), self._get("sshPrivateKeyPassphrase"))
+            # The last one is the agent if the key has a certificate.
+            *_, key = keys.named_keys(Path(file).expanduser(), host, agent, passphrase)
         except LoginError as error:
             raise ReportedError(f"--ssh-key: {'; '.join(error.findings[0])}") from None
         return replace(
-            login, private_key=key.text, private_key_passphrase=key.passphrase, agent=False
+            login, private_key=key.text, private_key_passphrase=key.passphrase, agent=not key.text
         )
 
     def owner(self, cluster: str) -> str:

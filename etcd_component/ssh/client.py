@@ -163,15 +163,22 @@ def _write_keys(alias: str, logins: Sequence[Login], directory: Path) -> Iterato
             yield file
 
 
-def _decrypt(key: Path, passphrase: str) -> None:
-    """Remove the passphrase from a copy of a key. With a wrong one, `ssh` will skip that key.
+def unlocks(passphrase: str, key: str) -> bool:
+    """Whether this is the passphrase of a private key. Raises InspectionError."""
+    with tempfile.TemporaryDirectory(prefix="etcd-login-") as directory:
+        _write(file := Path(directory, "key"), key)
+        return _decrypt(file, passphrase)
+
+
+def _decrypt(key: Path, passphrase: str) -> bool:
+    """Remove the passphrase from a copy of a key; False for a wrong one, and `ssh` skips it.
 
     `ssh` takes a passphrase only from a terminal or from a program, and a program of ours could not
     run where the temporary directory is mounted with noexec.
     """
     if shutil.which("ssh-keygen") is None:
         raise InspectionError("`ssh-keygen` is not installed on this machine")
-    subprocess.run(
+    done = subprocess.run(
         ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
         input=f"{passphrase}\n".encode(),
         env=_without_prompts(),
@@ -180,6 +187,7 @@ def _decrypt(key: Path, passphrase: str) -> None:
         capture_output=True,
         check=False,
     )
+    return done.returncode == 0
 
 
 def _write(file: Path, text: str) -> None:

@@ -1,8 +1,7 @@
 """Private keys for the command provider, from files and from an agent."""
 
-import base64
-import binascii
 import re
+import shlex
 import socket
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
@@ -10,12 +9,15 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text, either
 from etcd_component.model.text import decode, pasted_file, trimmed
-from etcd_component.ssh import paths, tools
+from etcd_component.ssh import client, key_format, paths, tools
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
 from etcd_component.ssh.errors import LoginError, collect_findings
 
 DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
 """The files below `~/.ssh` that `ssh` tries by default."""
+
+_MAX_AUTH_TRIES = 6
+"""sshd's default. The command provider offers all keys of an agent, in the agent's order."""
 
 SET_KEY_FROM_FILE = either(
     "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`",
@@ -32,6 +34,60 @@ class Key:
     name: str = "the agent's keys"
     certificate: Path | None = None
     """The certificate for the key. The command provider supports only certificates of an agent."""
+    if_refused: str = ""
+    """The fix if a machine refuses the key. It is set if only a login shows whether it works."""
+
+
+def named_keys(
+    source: Path | str, host_config: HostConfig, agent_socket: str | None, passphrase: str | None
+) -> list[Key]:
+    """The keys to try for a key that is given as a file or a text. Raises LoginError.
+
+    As in `ssh`, the agent stands in for an encrypted key. The command provider fails on a key that
+    it cannot decrypt, so that key is then left out.
+    """
+    if isinstance(source, Path):
+        file, key = source, read_key(source, passphrase, host_config.certificate_files)
+    else:
+        file, key = None, parse_key(source, passphrase, "the private key")
+    text = key.text or ""
+    is_encrypted = key_format.is_encrypted(text)
+    if not (is_encrypted or key.certificate):
+        return [key]
+    in_agent = _in_agent(text, file, agent_socket)
+    # The stack has one passphrase, which may be that of another key.
+    if not is_encrypted or (passphrase and (not in_agent or client.unlocks(passphrase, text))):
+        return [key, in_agent] if key.certificate and in_agent else [key]
+    if in_agent:
+        return [in_agent]
+    _agent_of(host_config, agent_socket)
+    raise LoginError(
+        f"{key.name} is encrypted, and no passphrase is set", _unlock(file, agent_socket)
+    )
+
+
+def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
+    """The keys of the agent, unless this private key is known not to be among them."""
+    held = _agent_keys(agent_socket) if agent_socket else ()
+    if not held:
+        return None
+    wanted = key_format.fingerprint_of_private(text) or (_fingerprint(file) if file else None)
+    if wanted and wanted not in held:
+        return None
+    if wanted in held[:_MAX_AUTH_TRIES]:
+        return Key()
+    fix = _unlock(file, agent_socket)
+    if len(held) >= _MAX_AUTH_TRIES:
+        fix = "sshd tries only the agent's first keys, so empty it with `ssh-add -D`; then " + fix
+    return Key(if_refused=fix)
+
+
+def _unlock(file: Path | None, agent_socket: str | None) -> str:
+    return Text(
+        "{start}run `ssh-add {file}`, or set the secret {etcd:sshPrivateKeyPassphrase}",
+        start="" if agent_socket else 'start an agent with `eval "$(ssh-agent)"` and ',
+        file=shlex.quote(str(file)) if file else "KEY_FILE",
+    )
 
 
 def default_keys(
@@ -47,18 +103,25 @@ def default_keys(
     agent, findings = None, list[tuple[str, str]]()
     with collect_findings(findings):
         agent = _agent_of(host_config, agent_socket)
-    agent_keys = _agent_keys(agent) if agent else frozenset()
+    agent_keys = _agent_keys(agent) if agent else ()
     other_files = [file for file in files if not agent_keys or _fingerprint(file) not in agent_keys]
-    keys = []
-    for file in other_files:
-        if paths.exists(file):
-            with collect_findings(findings):
-                keys.append(read_key(file, passphrase, host_config.certificate_files))
     agent_has_file = len(other_files) < len(files)
-    if agent_keys and (agent_has_file or not host_config.identities_only):
+    uses_agent = agent_keys and (agent_has_file or not host_config.identities_only)
+    keys = []
+    for file in filter(paths.exists, other_files):
+        with collect_findings(findings):
+            keys += named_keys(file, host_config, None if uses_agent else agent, passphrase)
+    if uses_agent:
         keys.insert(0 if agent_has_file or not configured else len(keys), Key())
     if keys:
         return keys
+    if findings and host_config.identity_agent == "none":
+        findings.append(
+            (
+                f"the SSH configuration of {host_config.name} has `IdentityAgent none`",
+                "to use an agent, delete that line",
+            )
+        )
     if findings:
         raise LoginError(*findings[0], *findings[1:])
     names = ", ".join(file.name for file in files)
@@ -122,45 +185,27 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
         raise LoginError(f"{name} is not a private key", "use one in OpenSSH or PEM format")
     if len(text.strip().splitlines()) < 3:  # noqa: PLR2004 - heading, one line at least, end
         raise LoginError(f"{name} has lost its line breaks", SET_KEY_FROM_FILE)
-    if not _is_encrypted(text):
+    if not key_format.is_encrypted(text):
         # The provider refuses an unencrypted key with a passphrase.
         passphrase = None
-    elif not passphrase:
-        fix = Text(
-            "set the secret {etcd:sshPrivateKeyPassphrase}, or `ssh-add` the key to an agent"
-        )
-        raise LoginError(f"{name} is encrypted, and no passphrase is set", fix)
     return Key(text.strip() + "\n", passphrase, name)
-
-
-def _is_encrypted(text: str) -> bool:
-    """Whether a private key has a passphrase: PEM has ENCRYPTED, OpenSSH's format a cipher."""
-    if "ENCRYPTED" in text:
-        return True
-    body = re.search(r"BEGIN OPENSSH PRIVATE KEY-----(.+?)-----END", text, re.DOTALL)
-    try:
-        raw = base64.b64decode("".join(body[1].split())) if body else b""
-    except binascii.Error:
-        return False
-    magic = b"openssh-key-v1\0"
-    return raw.startswith(magic) and not raw[len(magic) :].startswith(b"\0\0\0\x04none")
 
 
 def agent_answers(path: str) -> bool:
     """Whether an agent listens on the socket."""
-    with socket.socket(socket.AF_UNIX) as client:
-        client.settimeout(1)
+    with socket.socket(socket.AF_UNIX) as agent:
+        agent.settimeout(1)
         try:
-            client.connect(path)
+            agent.connect(path)
         except OSError:
             return False
     return True
 
 
-def _agent_keys(path: str) -> frozenset[str]:
-    """The fingerprints of an agent's keys."""
+def _agent_keys(path: str) -> tuple[str, ...]:
+    """The fingerprints of an agent's keys, in its order."""
     result = tools.run("ssh-add", "-l", SSH_AUTH_SOCK=path)
-    return frozenset(_fingerprints(result.stdout) if result.returncode == 0 else ())
+    return tuple(_fingerprints(result.stdout) if result.returncode == 0 else ())
 
 
 def _fingerprint(file: Path) -> str | None:

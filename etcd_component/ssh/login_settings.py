@@ -199,10 +199,12 @@ class LoginSettings:
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
         """The configured key, else those that `ssh` would try."""
-        if file:
-            return [keys.read_key(file, self.passphrase, host_config.certificate_files)]
-        if text:
-            return [keys.parse_key(text, self.passphrase, "the private key")]
+        if source := file or text:
+            named = partial(
+                keys.named_keys, source, host_config, self.agent_socket, self.passphrase
+            )
+            shared = source, host_config.certificate_files, host_config.identity_agent
+            return self._once(shared, named) if self.agent_socket else named()
         look_up = partial(
             keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
         )
@@ -240,7 +242,7 @@ class LoginSettings:
         is_new: bool,
         bastion: Login | None = None,
     ) -> Login:
-        """The login with the key that the machine accepts. Tries them only if there are several."""
+        """The login with the key that the machine accepts. Tries them only if that is in doubt."""
         first, *others = (
             Login(
                 host=host_config.host,
@@ -258,7 +260,7 @@ class LoginSettings:
         )
         login = replace(first, alternatives=tuple(others))
         may_boot = is_new and self.boot_seconds
-        if (others or candidates[0].certificate) and not may_boot:
+        if (others or candidates[0].certificate or candidates[0].if_refused) and not may_boot:
             return trial.accepted_login(login, candidates)
         return login
 

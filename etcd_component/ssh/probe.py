@@ -1,8 +1,6 @@
 """Logs in to a machine that may still boot, and learns its host key on first use."""
 
-import base64
 import contextlib
-import hashlib
 import re
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +9,7 @@ from etcd_component.model.login import Login
 from etcd_component.ssh import client, trial
 from etcd_component.ssh.config import DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.key_format import fingerprint
 
 _SECONDS = 15
 
@@ -28,12 +27,6 @@ class Answer:
     """The machine or its bastion, if that has another host key than expected."""
     is_denied: bool = False
     """Whether the server has refused the login."""
-
-
-def fingerprint(host_key: str) -> str:
-    """The fingerprint of `ssh-ed25519 AAAA…`, as `ssh-keygen -l` prints it."""
-    digest = hashlib.sha256(base64.b64decode(host_key.split()[1])).digest()
-    return "SHA256:" + base64.b64encode(digest).decode().rstrip("=")
 
 
 def offered_key(host: HostConfig, bastion: Login | None) -> str:

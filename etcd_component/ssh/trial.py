@@ -67,6 +67,8 @@ def _is_refusal(log: str) -> bool:
 
 
 def _refusal_fix(keys: Sequence[Key]) -> str:
+    if fix := next((key.if_refused for key in keys if key.if_refused), ""):
+        return fix
     key = next((key for key in keys if key.certificate), None)
     if key is None:
         return "add a public key to its authorized_keys (`ssh-copy-id`), or set another user"

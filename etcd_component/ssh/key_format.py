@@ -1,0 +1,49 @@
+"""What the text of a key shows without its passphrase."""
+
+import base64
+import binascii
+import hashlib
+import re
+
+_MAGIC = b"openssh-key-v1\0"
+
+
+def fingerprint(public_key: str) -> str:
+    """The fingerprint of `ssh-ed25519 AAAA…`, as `ssh-keygen -l` prints it."""
+    return _digest(base64.b64decode(public_key.split()[1]))
+
+
+def fingerprint_of_private(text: str) -> str | None:
+    """The same for a private key in OpenSSH's format. PEM has no readable public part."""
+    header = _header(text)
+    return _digest(header[1]) if header else None
+
+
+def is_encrypted(text: str) -> bool:
+    """Whether a private key has a passphrase: PEM has ENCRYPTED, OpenSSH's format a cipher."""
+    header = _header(text)
+    return header[0] != b"none" if header else "ENCRYPTED" in text
+
+
+def _header(text: str) -> tuple[bytes, bytes] | None:
+    """The cipher and the public key of a private key in OpenSSH's format."""
+    body = re.search(r"BEGIN OPENSSH PRIVATE KEY-----(.+?)-----END", text, re.DOTALL)
+    try:
+        raw = base64.b64decode("".join(body[1].split())) if body else b""
+    except binascii.Error:
+        return None
+    if not raw.startswith(_MAGIC):
+        return None
+    cipher, rest = _field(raw.removeprefix(_MAGIC))
+    _kdf, rest = _field(rest)
+    _kdf_options, rest = _field(rest)
+    return cipher, _field(rest[4:])[0]  # The number of keys comes first.
+
+
+def _field(data: bytes) -> tuple[bytes, bytes]:
+    end = 4 + int.from_bytes(data[:4], "big")
+    return data[4:end], data[end:]
+
+
+def _digest(blob: bytes) -> str:
+    return "SHA256:" + base64.b64encode(hashlib.sha256(blob).digest()).decode().rstrip("=")
