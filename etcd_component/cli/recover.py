@@ -8,12 +8,13 @@ import socket
 import time
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend
+from etcd_component.state import backend, integrity
 
 
 def run(stack: str) -> None:
@@ -21,7 +22,8 @@ def run(stack: str) -> None:
     if _backend_directory() is None:
         raise ReportedError(
             "only the locks of a file:// backend can be checked from here. If no run is active,"
-            f" unlock the stack: pulumi cancel --stack {stack}"
+            f" unlock the stack: pulumi cancel --stack {stack}\nIf Pulumi reports a snapshot"
+            f" integrity failure, repair the state: pulumi state repair --stack {stack}"
         )
     if not project.name_of(stack):
         raise ReportedError(f"there is no project here; write organization/PROJECT/{stack}")
@@ -30,7 +32,10 @@ def run(stack: str) -> None:
 
 
 def recover(stack: str) -> None:
-    """Prepare a stack for the next run. Raises ReportedError if one may be active."""
+    """Prepare a stack for the next run.
+
+    Raises ReportedError if a run may be active, or if the state is damaged.
+    """
     directory, name = _backend_directory(), stack.rpartition("/")[2]
     if directory is None or not (owner := project.name_of(stack)):
         return
@@ -48,7 +53,9 @@ def recover(stack: str) -> None:
             file.unlink()
             say(f"A run on the stack {stack} was killed while it saved; the state is intact.")
     if any(file.suffix in {".json", ".gz", ".zst"} for file in files):
-        _remove_pending_operations(stack)
+        state = backend.export_state(stack, secrets=False)
+        integrity.require(state["deployment"], stack)
+        _remove_pending_operations(stack, state)
 
 
 def _backend_directory() -> Path | None:
@@ -95,9 +102,8 @@ def _runs_since(pid: int, moment: float) -> bool:
     return fields[0] != "Z" and started <= moment + 1
 
 
-def _remove_pending_operations(stack: str) -> None:
+def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:
     """Those of clusters are safe to repeat. Any other keeps them all: an import drops every one."""
-    state = backend.export_state(stack, secrets=False)
     pending = state["deployment"].pop("pending_operations", None) or ()
     resources = [operation["resource"] for operation in pending]
     names = ", ".join(resource_names.of_urn(resource["urn"]) for resource in resources)

@@ -145,3 +145,25 @@ def test_pending_operations_of_other_resources_are_kept(project: Project) -> Non
     project.add_pending_creation("urn:pulumi:three::etcd::cloud:index:Machine::vm")
     assert "pulumi refresh" in project.backend.recover("three").stderr
     assert project.state()["deployment"]["pending_operations"]
+
+
+def test_a_damaged_state_is_led_to_its_repair(project: Project) -> None:
+    up = ("up", "--stack", "three", "--yes", "--skip-preview")
+    (project.directory / "__main__.py").write_text(
+        "from pulumi import Stash\nStash('tls', input=Stash('ca', input=1).output)\n"
+    )
+    project.pulumi(*up)
+    file = project.backend.directory / ".pulumi/stacks/etcd/three.json"
+    state = json.loads(file.read_text())
+    resources = state["checkpoint"]["latest"]["resources"]
+    resources[:] = [each for each in resources if not each["urn"].endswith("::ca")]
+    file.write_text(json.dumps(state))
+    project.add_pending_creation("urn:pulumi:three::etcd::etcd-component:index:Cluster$a:b:C::step")
+
+    refused = project.backend.recover("three")
+
+    assert refused.returncode != 0
+    assert "tls depends on ca" in refused.stderr
+    project.pulumi(*refused.stderr.split("`")[1].split()[1:], "--yes")
+    assert project.backend.recover("three").returncode == 0
+    project.pulumi(*up)
