@@ -78,9 +78,14 @@ class PulumiCommandLine:
         return self.values("replace", "target-replace")
 
     @property
+    def is_update(self) -> bool:
+        """Whether it is an update or its preview, and not a destroy or a refresh."""
+        return self.command in _UPDATES
+
+    @property
     def is_whole_update(self) -> bool:
         """Whether it updates all resources, or previews that."""
-        return self.command in _UPDATES and not self.values("target", "target-replace", "exclude")
+        return self.is_update and not self.values("target", "target-replace", "exclude")
 
     @property
     def limits_changes(self) -> bool:

@@ -20,7 +20,7 @@ from pulumi.runtime.stack import wait_for_rpcs
 
 from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
-from etcd_component.resources import display, run
+from etcd_component.resources import display, failed_steps, run
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.monitor import Monitor, MonitorArgs
 from etcd_component.resources.provider_names import camel_case, in_schema_terms, python_arguments
@@ -73,6 +73,10 @@ class Components(Provider):
         if resource_type == resource_types.MONITOR:
             return self._monitor(name, python_arguments(inputs, MONITOR), options)
         raise display.run_error(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
+
+    def require_success(self) -> None:
+        """Raises RunError if a step of any component has failed."""
+        failed_steps.require_none(self._run.failed)
 
     def cancel(self) -> None:
         """Remove temporary keys before the engine kills the plugin."""
@@ -128,13 +132,22 @@ def _log_in_schema_terms() -> None:
 
 
 class _Servicer(ProviderServicer):
+    provider: Components
+    _under_way = 0
+
     async def Construct(self, request: Any, context: Any) -> Any:  # noqa: N802
         """Unlike the SDK, wait for the checks in an `apply`, and refuse without a traceback."""
+        self._under_way += 1
         try:
             response = await super().Construct(request, context)
             await wait_for_rpcs()
+            # The error ends the whole update, so it is left to the component that finishes last.
+            if self._under_way == 1:
+                self.provider.require_success()
         except pulumi.RunError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, in_schema_terms(str(error)))
+        finally:
+            self._under_way -= 1
         return response
 
 

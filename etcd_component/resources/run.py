@@ -19,7 +19,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
-from etcd_component.resources import display, sdk, sdk_check
+from etcd_component.resources import display, failed_steps, sdk, sdk_check
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.records.stack import StackRecord
@@ -42,6 +42,8 @@ class Run:
     """The names of the remote Commands that were registered."""
     finished: list[pulumi.Resource] = field(default_factory=list)
     """The last resource of each cluster."""
+    failed: list[str] = field(default_factory=list)
+    """The names of the resources that have failed so far, or were skipped because of that."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
     invoked: Invocation = field(default_factory=Invocation)
@@ -124,8 +126,15 @@ def _current(read: Callable[[], reading.Past]) -> Run:
             )
         sdk.omit_stack_traces()
         sdk.watch_end_of_program(own[__name__].finished)
+        _watch_failures(own[__name__])
         _interrupt_quietly(own[__name__])
     return own[__name__]
+
+
+def _watch_failures(run: Run) -> None:
+    # `destroy --run-program` skips recorded resources without any failure.
+    recorded = run.previous.resources if run.invoked.line.is_update else ()
+    failed_steps.watch(run.failed, {each.urn for each in recorded})
 
 
 def is_inline() -> bool:

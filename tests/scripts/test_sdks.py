@@ -46,6 +46,16 @@ declare("three", "127.0.0.12", root_password=one.root_password)
 pulumi.export("kept", one.endpoints)
 """
 
+# The second update removes one resource and replaces another.
+FAILED_STEP = """
+cluster.run.current()
+edited = "EDITED" in os.environ
+if not edited:
+    local.Command("removed", delete="touch deleted")
+local.Command("replaced", delete="touch deleted", triggers=[edited])
+local.Command("step", create="false" if edited else "true")
+"""
+
 
 class Project:
     def __init__(self, directory, sdk):
@@ -111,6 +121,16 @@ def test_a_failed_source_stops_no_other_cluster_and_deletes_nothing(project):
     assert {"former", "two-ready"} <= resources.keys()
     assert not {"one-ready", "three-ready"} & resources.keys()
     assert resources["own-test"]["outputs"] == {"kept": 1}
+
+
+def test_a_failed_step_deletes_nothing_that_was_removed_or_replaced(project):
+    project.pulumi(UP, THEN=FAILED_STEP)
+
+    text = project.pulumi(f"{UP} --continue-on-error", succeeds=False, THEN=FAILED_STEP, EDITED="")
+
+    assert "nothing is deleted" in text
+    assert not (project.directory / "deleted").exists(), text
+    assert "removed" in project.resources()
 
 
 def test_an_sdk_without_an_interface_is_refused_before_any_change(tmp_path):

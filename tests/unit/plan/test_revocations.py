@@ -7,12 +7,11 @@ import json
 from dataclasses import replace
 from datetime import UTC, datetime
 
-import pulumi
 import pytest
 from cryptography import x509
 
 from etcd_component.advice import clients as table
-from etcd_component.model import Client, Permission, Restore, Role, resource_types
+from etcd_component.model import Client, Permission, Restore, resource_types
 from etcd_component.plan import replacements
 from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
@@ -21,7 +20,6 @@ from etcd_component.state.last_update import LastUpdate, Resource, parse
 from tests.unit.exported import export, record_of, stack_of, with_client_certificates
 from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
 from tests.unit.recording import cluster, record, serial
-from tests.unit.resources.test_guards import FAILED
 
 TOOL = Client("tool", "generic", Permission("readwrite", "prefix", "/tool/"), login="certificate")
 CA, KEY = sample_ca.generate()
@@ -191,17 +189,6 @@ def test_a_revocation_of_nothing_gets_a_warning(monkeypatch):
 def test_the_serial_numbers_outlast_the_certificate_in_a_destroy():
     recording = record(declared(), waits=False)
     assert not recording.resources[resource_types.LOCAL_COMMAND, "etcd:tool:serials-1"].needs
-
-
-@pytest.mark.parametrize(
-    "edit", [{"cert_generation": 2}, {"password_generation": 2}, {"settings": {}}]
-)
-def test_no_credential_is_deleted_after_a_failed_step(edit):
-    fields = {"login": "password", "settings": {"roles": (Role("spare", ()),)}}
-    failing = {"before": parse(up(declared(**fields))), "state": {"etcd-2-rollout": FAILED}}
-    record(declared(**fields), **failing)
-    with pytest.raises(pulumi.RunError, match="nothing is deleted"):
-        record(declared(**fields | edit), **failing)
 
 
 def test_the_serial_numbers_cannot_be_replaced():
