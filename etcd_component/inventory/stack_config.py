@@ -136,7 +136,9 @@ def _key_text(value: Any) -> str:
 def _passphrase(value: Any) -> str:
     if isinstance(value, str) and value:
         return values.not_from_date(value.removeprefix("\ufeff"))
-    raise InvalidValue("it is not text", "write the passphrase in quotes")
+    raise InvalidValue(
+        "it is not text", values.fix_for_text(value, "write the passphrase in quotes")
+    )
 
 
 def _runbook_url(value: Any) -> str:

@@ -15,6 +15,7 @@ from etcd_component.inventory.values import (
     Reader,
     as_list,
     boolean,
+    fix_for_text,
     integer,
     mapping,
     plain,
@@ -227,7 +228,7 @@ def _list(value: Any) -> list[str]:
 def _text(value: Any) -> str:
     if isinstance(value, str):
         return value
-    raise InvalidValue(f"{shown(value)} is not text", "write it in quotes")
+    raise InvalidValue(f"{shown(value)} is not text", fix_for_text(value))
 
 
 _signed: Final = integer(-(2**63), 2**63 - 1)

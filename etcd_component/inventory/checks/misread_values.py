@@ -14,7 +14,7 @@ from etcd_component.inventory.plaintext_secrets import DECLARED
 from etcd_component.inventory.schema.former_variables import ADDRESSES
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, StackSettings
-from etcd_component.inventory.values import Located, as_list, leaves, proxy, shown
+from etcd_component.inventory.values import Located, as_list, is_switch, leaves, proxy, shown
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
@@ -41,8 +41,9 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     written = {v.location: v for vars_ in every for name, v in vars_.items() if name in PARAMETERS}
     _warn_of_placeholders(written.values(), diagnostics)
     for cluster in clusters:
-        for warning in (*_of_permissions(cluster), *_of_serials(cluster), *_of_no_proxy(cluster)):
-            diagnostics.warn(warning)
+        for find in (_of_name, _of_permissions, _of_serials, _of_no_proxy):
+            for warning in find(cluster):
+                diagnostics.warn(warning)
         for instance in cluster.instances:
             for warning in _of_address(instance):
                 diagnostics.warn(warning)
@@ -61,11 +62,22 @@ def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -
     for leaf in (each for located in values for each in leaves(located.value, located.location)):
         text, name = str(leaf.value), re.split(r"[.: ]", leaf.location)[-1]
         is_secret = name in _SECRETS or f"etcd_{name}" in _SECRETS
-        if _REFERENCE.search(text) or (is_secret and _INSTEAD_OF_SECRET.fullmatch(text)):
+        is_no_secret = is_secret and (_INSTEAD_OF_SECRET.fullmatch(text) or is_switch(text))
+        if _REFERENCE.search(text) or is_no_secret:
             diagnostics.warn(
                 f"{leaf.location} looks like a placeholder or a reference, but nothing fills it in:"
                 " this very text is used. Set the value itself"
             )
+
+
+def _of_name(cluster: ClusterBuilder) -> Iterator[str]:
+    """Only a cluster that does not exist yet can get another name."""
+    located = cluster.group.vars.get("etcd_cluster")
+    if located and is_switch(located.value) and not cluster.previous.release:
+        yield (
+            f"{located.location} is the name of the cluster, not a switch: this creates a cluster"
+            f" named {shown(located.value)}, which cannot be renamed. Write a name such as etcd"
+        )
 
 
 def _of_permissions(cluster: ClusterBuilder) -> Iterator[str]:
@@ -155,8 +167,10 @@ def _machine_address(text: str) -> str:
 
 
 def _is_alias(builder: InstanceBuilder) -> bool:
-    """Whether it has a name without a domain, but SSH needs an IP address."""
+    """Whether it has a name without a domain, but SSH needs another name or an IP address."""
     instance, ssh_host = builder.instance, builder.vars.get("ansible_host")
     is_short = not instance.node.is_ip and "." not in instance.node.address
-    is_ip = ssh_host is not None and re.fullmatch(r"[\d.]+|.*:.*", str(ssh_host.value)) is not None
-    return is_short and is_ip and not instance.listen_address
+    dialed = str(ssh_host.value) if ssh_host else instance.node.login.host
+    return (
+        is_short and dialed.strip().lower() != instance.node.address and not instance.listen_address
+    )

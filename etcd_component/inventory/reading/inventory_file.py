@@ -41,9 +41,14 @@ def _is_foreign(keys: Sequence[str]) -> bool:
     return variables.is_foreign(keys[start:])
 
 
-def _convert(path: Path) -> str:
+def _convert(source: Path | str, what: str = "it") -> str:
+    # With its vars plugins, Ansible would copy group_vars and host_vars, and decrypt their vaults.
     # Without --export, the variables of groups are repeated on each host.
-    return f"convert it: ansible-inventory -i {shlex.quote(str(path))} --list --yaml --export"
+    return (
+        f"convert {what}, and use the output as a new file in the same directory:"
+        f" ANSIBLE_VARS_ENABLED= ansible-inventory -i {shlex.quote(str(source))} --list --yaml"
+        " --export"
+    )
 
 
 def _other_format(path: Path, content: str) -> InvalidInventory | None:
@@ -72,8 +77,11 @@ def _other_subject(path: Path, tree: Mapping[str, Any]) -> InvalidInventory | No
     if isinstance(tree.get("plugin"), str):
         return yaml_files.invalid(path, "it configures a plugin of Ansible", _convert(path))
     if isinstance(meta, Mapping) and "hostvars" in meta:
-        problem = "it is the JSON of `ansible-inventory --list`, which is not an inventory"
-        return yaml_files.invalid(path, problem, "run that command with --yaml --export")
+        problem = (
+            "it is the JSON of `ansible-inventory --list`, which is not an inventory, and may have"
+            " the secrets of vaults in plain text"
+        )
+        return yaml_files.invalid(path, problem, _convert("ORIGINAL", "the original"))
     if isinstance(config, Mapping) and any(key.startswith("etcd:") for key in config):
         fix = "use a file with only the groups that are below etcd:inventory"
         return yaml_files.invalid(path, "it is the file of a stack, not an inventory", fix)

@@ -90,6 +90,8 @@ class VariableReader:
                     f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
                     " Otherwise move or delete that key"
                 )
+            elif parameters.is_for_another_role(name, body):
+                diagnostics.warn(f"{location} is ignored: it is a variable of another role")
             elif invalid := self._check_name(name):
                 if self._is_strict and not self._is_tolerated(name):
                     diagnostics.errors.append(invalid.at(location))

@@ -254,6 +254,8 @@ def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ..
                 duplicates.append(((*path, key.value), _line(key)))
             seen.add(key.value)
     read = {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
+    if len(read) == 1 and isinstance(unsafe := read.get("__ansible_unsafe"), str):
+        return Verbatim(unsafe)  # This is `!unsafe` in Ansible's JSON.
     has_variables = any(key.startswith(("etcd_", "ansible_")) for key in read)
     return Uncut(read) if has_variables and not _may_be_cut(node) else read
 

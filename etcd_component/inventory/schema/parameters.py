@@ -1,5 +1,6 @@
 """The parameters of the inventory: their names, their levels and the readers of their values."""
 
+from collections.abc import Container
 from types import MappingProxyType
 from typing import Any, Final
 
@@ -92,8 +93,21 @@ _IN_OTHER_ROLES: Final = {
     "etcd_binary_checksum": "etcd_archive_sha256",
     "etcd_extra_vars": "etcd_options",
     "etcd_ver": "etcd_version",
+    "etcd_data_dir": "etcd_data",
+    "etcd_cluster_name": "etcd_cluster",
+    "etcd_quota_backend_bytes": "etcd_quota",
 }
 """Other roles' names of parameters."""
+
+_ONLY_IN_OTHER_ROLES: Final = frozenset({
+    *("etcd_member_name", "etcd_name", "etcd_deployment_type", "etcd_kubeadm_enabled"),
+    *("etcd_cluster_setup", "etcd_retries", "etcd_owner", "etcd_image_repo", "etcd_image_tag"),
+    *("etcd_events_cluster_setup", "etcd_events_cluster_enabled", "etcd_events_data_dir"),
+    *("etcd_config_dir", "etcd_conf_dir", "etcd_cert_dir", "etcd_cert_group", "etcd_script_dir"),
+    *("etcd_memory_limit", "etcd_cpu_limit", "etcd_blkio_weight", "etcd_ionice"),
+    *("etcd_secure_client", "etcd_peer_client_auth", "etcd_node_cert_hosts"),
+})  # fmt: skip
+"""Variables of kubespray and other roles for which there is no parameter."""
 
 _AS_HERE: Final = {
     "ansible_connection": ("ssh", "smart", "paramiko", "paramiko_ssh"),
@@ -142,6 +156,12 @@ def level_of(name: str) -> Level | None:
     return PARAMETERS[name].level if name in PARAMETERS else None
 
 
+def is_for_another_role(name: str, siblings: Container[Any]) -> bool:
+    """Whether a known role needs this variable, and no parameter is missing in its place."""
+    is_translated = name in _IN_OTHER_ROLES and _IN_OTHER_ROLES[name] in siblings
+    return is_translated or name in _ONLY_IN_OTHER_ROLES
+
+
 def resembles_only_a_later_name(name: str) -> bool:
     """Whether `check_name` objects to a name such as `ec2_zone` only because of `ADDED_LATER`."""
     earlier = PARAMETERS.keys() - ADDED_LATER
@@ -168,6 +188,9 @@ def check_name(name: str) -> InvalidValue | None:
     if is_ours:
         return InvalidValue(
             "unknown parameter",
-            Text("delete it; etcd's own configuration keys go into {etcd_options}"),
+            Text(
+                "delete it; etcd's own configuration keys go into {etcd_options}, and a variable"
+                " that another role needs into group_vars or host_vars"
+            ),
         )
     return None

@@ -116,6 +116,8 @@ def plain(value: Any) -> Any:
         raise InvalidValue("only Pulumi can read it, and only in the stack's own file", fix)
     if isinstance(value, Foreign):
         raise InvalidValue(f"only Ansible can read {value.tag}", fix)
+    if isinstance(value, Mapping) and "__ansible_vault" in value:
+        raise InvalidValue("it is encrypted with ansible-vault", fix)
     if isinstance(value, str) and value.startswith("ENC[AES256_GCM,"):
         raise InvalidValue("it is encrypted with SOPS", fix)
     if isinstance(value, list | tuple):
@@ -133,10 +135,16 @@ def _is_for_pulumi(key: Any, value: Any) -> bool:
 
 
 def not_text(value: Any) -> InvalidValue:
-    """The error for a value that is no secret. Quotes would not make a list the intended text."""
-    is_several = isinstance(value, Mapping | list | tuple)
-    fix = "write a single value" if is_several else f'write it in quotes: "{value}"'
+    """The error for a value that is no secret."""
+    fix = fix_for_text(value, f'write it in quotes: "{value}"')
     return InvalidValue(f"{shown(value)} is not text", fix)
+
+
+def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
+    """The fix for a value that should be text: `quote`, if quotes would give the intended one."""
+    if isinstance(value, bool):
+        return "this is not a switch, so write the value itself, or " + OMIT
+    return "write a single value" if isinstance(value, Mapping | list | tuple) else quote
 
 
 def text(value: Any) -> str:
@@ -185,6 +193,12 @@ def boolean(value: Any) -> bool:
     if isinstance(value, bool | str | int) and text_ in TRUE_WORDS | FALSE_WORDS:
         return text_ in TRUE_WORDS
     raise InvalidValue(f"{shown(value)} is neither true nor false", "write true or false")
+
+
+def is_switch(value: Any) -> bool:
+    """Whether a value says on or off. A single letter or digit may well be a name."""
+    text_ = trimmed(str(value)).lower()
+    return len(text_) > 1 and text_ in TRUE_WORDS | FALSE_WORDS
 
 
 def integer(lowest: int, highest: int, unit: str = "") -> Reader:
@@ -252,7 +266,7 @@ def word(value: Any) -> str:
     """Text without spaces, such as a name or a key."""
     # It may be a secret, so no message repeats it.
     if not isinstance(value, str):
-        raise InvalidValue(f"it is {kind(value)}, not text", "write it in quotes")
+        raise InvalidValue(f"it is {kind(value)}, not text", fix_for_text(value))
     text_ = trimmed(value)
     if not text_ or not text_.isprintable() or " " in text_:
         raise InvalidValue("it is empty or has spaces", "write it as one word")

@@ -7,6 +7,7 @@ from typing import Any
 from bech32 import bech32_decode, bech32_encode, convertbits
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
+from etcd_component.inventory.values import fix_for_text
 from etcd_component.model import AgeKey
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.text import pasted_file
@@ -34,7 +35,7 @@ def from_passphrase(value: Any) -> AgeKey:
 def read_passphrase(value: Any) -> str:
     """A passphrase in its normal form. Raises InvalidValue, which does not contain it."""
     if not isinstance(value, str):
-        raise InvalidValue("it is not text", "write the passphrase in quotes")
+        raise InvalidValue("it is not text", fix_for_text(value, "write the passphrase in quotes"))
     passphrase = unicodedata.normalize("NFC", value.removeprefix("\ufeff").strip())
     if len(passphrase) < MIN_PASSPHRASE or len({*passphrase}) < _MIN_DIFFERENT:
         fix = "`openssl rand -base64 24` prints a strong one"

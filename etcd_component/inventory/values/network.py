@@ -10,6 +10,7 @@ from etcd_component.inventory.values import (
     MAX_LIST_BYTES,
     digits_as_text,
     fitting,
+    is_switch,
     items,
     not_from_date,
     short,
@@ -18,6 +19,7 @@ from etcd_component.inventory.values import (
 )
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.text import trimmed
+from etcd_component.model.words import OMIT
 
 MAX_PORT: Final = 65535
 MAX_NAME: Final = 50
@@ -64,6 +66,10 @@ def http_server(value: Any, fix: str) -> str:
 
 def cluster_name(value: Any) -> str:
     """A DNS name in lower case, short enough for a certificate."""
+    # A cluster may run under such a word in lower case, so that only gets a warning.
+    if is_switch(value) and not str(value).islower():
+        problem = "this is the name of the cluster, not a switch"
+        raise InvalidValue(problem, "write a name such as etcd, or " + OMIT)
     name = text(digits_as_text(value))
     if name == "localhost":
         raise InvalidValue("localhost is the name of every machine", "use another, such as etcd")

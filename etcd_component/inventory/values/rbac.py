@@ -7,6 +7,7 @@ from etcd_component.advice.text import Text
 from etcd_component.inventory.values import (
     boolean,
     digits_as_text,
+    fix_for_text,
     is_list,
     items,
     means,
@@ -29,7 +30,7 @@ MAX_ENTRY_NAME: Final = 64
 def password(value: Any) -> str:
     """A printable password within bcrypt's limit. Messages never contain it."""
     if not isinstance(value, str):
-        raise InvalidValue("it is not text", "write the password in quotes")
+        raise InvalidValue("it is not text", fix_for_text(value, "write the password in quotes"))
     if not value:
         raise InvalidValue(
             "it is empty", Text("set a password, or {omit} to have one generated", omit=OMIT)

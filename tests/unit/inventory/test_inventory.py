@@ -414,7 +414,7 @@ def test_alternative_names_of_a_variable_must_have_the_same_value(
         ("etcd_cluster", "a..b", "is not a DNS name"),
         ("etcd_cluster", "x" * 51, "has 51 characters"),
         ("etcd_cluster", "localhost", "localhost is the name of every machine"),
-        ("etcd_cluster", True, "true is not text"),
+        ("etcd_cluster", True, "the name of the cluster, not a switch"),
         ("etcd_cluster", "", "it is empty"),
         ("etcd_cluster", None, "it has no value"),
         ("etcd_cluster", "{{ name }}", "only Ansible can evaluate a Jinja expression"),
@@ -977,7 +977,7 @@ def test_locations_contain_the_file(yaml_file: Callable[..., Path], errors: Erro
     [
         ("etcd_root_password: !vault abc", "only Ansible can read !vault"),
         ('etcd_root_password: "{{ lookup(1) }}"', "Jinja"),
-        ("etcd_cluster: true", "true is not text"),
+        ("etcd_cluster: true", "the name of the cluster, not a switch"),
         ("etcd_port: 0x10", '"0x10" is not a whole number'),
         ("etcd_port: 1:30", '"1:30" is not a whole number'),
     ],
