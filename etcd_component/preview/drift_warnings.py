@@ -5,6 +5,7 @@ from typing import Final
 
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.changes import PlannedChanges
+from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Finding, Report
@@ -35,7 +36,7 @@ def warnings(
     if findings:
         if all(finding.key == "not-inspected" for finding in findings):
             verdict = "was not fully checked for drift (`etcd-cluster status` waits longer)"
-        elif any(finding.trouble for finding in findings):
+        elif report.sides or any(finding.trouble for finding in findings):
             verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
         else:
             verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
@@ -45,6 +46,8 @@ def warnings(
         if len(findings) > _MAX_FINDINGS:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
         yield join("\n", lines)
+    for loss in split_brain.losses(report.sides, step):
+        yield f"cluster {report.cluster.name}: {loss}"
     if reached:
         for reason in refusals(report, step, asked):
             yield Text(

@@ -13,6 +13,7 @@ from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
+from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import way_back
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving
@@ -35,6 +36,9 @@ def refusals(
     if step.restores and (reason := _restore(report, step)):
         yield reason
     if step.restores or step.replaces_expired_ca:
+        return
+    if report.sides:
+        yield from filter(None, [split_brain.refusal(report.sides, step)])
         return
     rows = [row for row in report.rows if row.observed.listed or row.observed.is_voter]
     if reason := _lower_quota(rows, step):

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.members.gate import LAG
+from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
@@ -22,8 +23,10 @@ from etcd_component.status.member_findings import member_findings
 from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
+from etcd_component.status.sides import sides_of
 from etcd_component.status.silence import not_inspected
 from etcd_component.status.situation import admitted, situation_of
+from etcd_component.status.split_findings import with_split
 from etcd_component.status.symptoms import causes_first
 from etcd_component.status.unfinished import with_unfinished
 from etcd_component.status.unknown_findings import with_unknowns
@@ -37,7 +40,8 @@ _ADOPTING = Finding(
 
 def analyze(observation: Observation) -> Report:
     """The report about an observed cluster."""
-    cluster, rows = observation.cluster, _rows(observation)
+    sides = sides_of(observation)
+    cluster, rows = observation.cluster, _rows(observation, sides)
     voters = [row for row in rows if row.observed.is_voter]
     has_quorum = any(row.observed.healthy for row in voters)
     leaders = [row.name for row in rows if row.observed.is_leader]
@@ -67,11 +71,12 @@ def analyze(observation: Observation) -> Report:
         key = _ADOPTING.key if cluster.adopting else "not-formed"
         missing = (Finding(key, text, RUN_UPDATE, name) for name, text in cluster.missing)
         found = chain(_not_inspected(observation, rows), with_mounts(rows, missing))
+    healthy = {row.name for row in voters if row.observed.healthy}
     return Report(
         cluster,
         rows,
         len(voters),
-        sum(row.observed.healthy for row in voters),
+        max((len(healthy.intersection(side.names)) for side in sides), default=len(healthy)),
         has_quorum,
         versions[0] if versions else "",
         leaders[0] if len(leaders) == 1 else "",
@@ -79,11 +84,12 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(admitted(situation, rows, causes_first(rows, found))),
+        tuple(with_split(sides, rows, admitted(situation, rows, causes_first(rows, found)))),
         backups,
         observation.status.alarms,
         situation,
         unreliable_voters(rows),
+        sides=sides,
     )
 
 
@@ -93,10 +99,11 @@ def _not_inspected(observation: Observation, rows: tuple[Row, ...]) -> Iterator[
             yield not_inspected(row, reason)
 
 
-def _rows(observation: Observation) -> tuple[Row, ...]:
+def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     # The cluster's member list; without a login, the one from the peer port of a node.
     lists = (observation.status.members, *(each.members for each in observation.inspected.values()))
-    listed = next(filter(None, lists), None)
+    # In a split brain, no list and no leader is that of all members.
+    listed = None if sides else next(filter(None, lists), None)
     leader = max(
         (status.index for status in observation.members.values() if status.is_leader), default=None
     )
@@ -119,7 +126,7 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
             observed,
             member,
             facts,
-            _lag(status, leader),
+            None if sides else _lag(status, leader),
             is_unlisted=listed is not None and entry is None,
         )
 
@@ -131,6 +138,8 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
         entry = _entry_of(member, observation.members.get(member.client_url), unmatched)
         if entry:
             unmatched.remove(entry)
+        elif side := side_of(member.name, sides):
+            entry = _entry_of(member, observation.members.get(member.client_url), [*side.members])
         rows.append(row(member.name, member, entry, member.client_url))
     rows += [
         row(entry.name or f"{entry.id:x}", None, entry, entry.client_url) for entry in unmatched

@@ -98,6 +98,8 @@ class DesiredCluster:
     """The words of messages about it."""
     missing: tuple[tuple[str, str], ...] = ()
     """Member and message for each missing step; if there is any, the cluster is not formed."""
+    restored: int = 0
+    """The number of the last restore."""
     restoring: int = 0
     """The number of a restore that an update began and did not finish; 0 without one."""
     left_behind: tuple[FormerMember, ...] = ()
@@ -216,6 +218,7 @@ def _formed(record: ClusterRecord) -> DesiredCluster | None:
         passwords,
         access.declared(document),
         client_kinds=frozenset(document.get("clients", {}).values()),
+        restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,
         left_behind=(

@@ -20,6 +20,7 @@ _OPTIONAL = {
     "unmounted",
     "hidden_data",
     "instance",
+    "stored_members",
     "has_unreadable_backup_settings",
     "readings",
 }

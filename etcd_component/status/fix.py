@@ -6,10 +6,12 @@ from dataclasses import replace
 from enum import IntEnum, auto
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
+from etcd_component.shared.members.sides import Side
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.restore_findings import TWO_CLUSTERS
 from etcd_component.status.results import Finding, RemedyKind, Report
+from etcd_component.status.split_findings import SPLIT_BRAIN, steps_to_keep
 from etcd_component.status.symptoms import OUTAGES
 from etcd_component.status.unfinished import key_of
 
@@ -47,6 +49,12 @@ def steps_of(report: Report) -> tuple[Step, ...]:
     return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
 
 
+def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
+    """What to do once this side of a split brain is chosen, in order."""
+    steps = steps_to_keep(side, report)
+    return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
+
+
 def _urgency(finding: Finding, report: Report) -> _Urgency:
     key, has_cure = finding.key, bool(finding.steps)
     if finding.is_held_back:
@@ -64,7 +72,7 @@ def _urgency(finding: Finding, report: Report) -> _Urgency:
     is_silent = key == "no-answer" and has_cure and _is_silent(finding.member, report)
     present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
-        _Urgency.SPLIT_BRAIN: key in {TWO_CLUSTERS, "former-member"},
+        _Urgency.SPLIT_BRAIN: key in {SPLIT_BRAIN, TWO_CLUSTERS, "former-member"},
         _Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
         _Urgency.CAUSE: finding.is_cause or key == "other-member",
         _Urgency.ALARM: key == "alarm",

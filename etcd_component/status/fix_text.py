@@ -26,7 +26,9 @@ _MAX_INLINE = 40
 _NO_BREAK = "\N{NO-BREAK SPACE}"
 
 
-def lines(steps: Sequence[Step], cluster: DesiredCluster, width: int) -> Iterator[str]:
+def lines(
+    steps: Sequence[Step], cluster: DesiredCluster, width: int, title: str = "Fix"
+) -> Iterator[str]:
     """One sentence, or a numbered list; nothing without steps."""
     instructions = [_instruction(list(group), cluster) for _, group in groupby(steps, _group)]
     match instructions:
@@ -37,10 +39,10 @@ def lines(steps: Sequence[Step], cluster: DesiredCluster, width: int) -> Iterato
     yield ""
     if len(instructions) == 1:
         ((words, block),) = instructions
-        yield from _wrapped("Fix: ", words + (":" if block else "."), cluster.terms, width)
+        yield from _wrapped(f"{title}: ", words + (":" if block else "."), cluster.terms, width)
         yield from ["", *(f"    {render(line, cluster.terms)}" for line in block)] if block else ()
         return
-    yield "Fix:"
+    yield f"{title}:"
     for number, (words, block) in enumerate(instructions, 1):
         sentence = capitalised(words) + (":" if block else ".")
         yield from _wrapped(f"  {number}. ", sentence, cluster.terms, width)

@@ -11,11 +11,12 @@ from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import deprecated
+from etcd_component.model.words import join_words
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
-from etcd_component.status import defrag, fix, fix_text, zones
+from etcd_component.status import defrag, fix, fix_text, split_findings, zones
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Report, Row
@@ -82,6 +83,9 @@ def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str
     for finding in _without_repeats(report.findings):
         yield from _finding_lines(finding, report.cluster.terms, width)
     yield from fix_text.lines(fix.steps_of(report), report.cluster, width)
+    for side in report.sides:
+        title = f"To keep {join_words(side.names)}"
+        yield from fix_text.lines(fix.steps_for(side, report), report.cluster, width, title)
 
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
@@ -105,6 +109,8 @@ def verdict(report: Report) -> str:
         return "ADOPTION UNFINISHED. `etcd-cluster inspect` shows the health of its members"
     if report.cluster.missing:
         return "NOT FORMED. No `pulumi up` has completed the bootstrap"
+    if report.sides:
+        return f"SPLIT BRAIN. The members form {len(report.sides)} sides that may each have writes"
     keys = {finding.key for finding in report.findings}
     if TWO_CLUSTERS in keys:
         return "TWO CLUSTERS. Members from before a restore take writes too"
@@ -133,7 +139,8 @@ def _health(report: Report) -> str:
 
 def _summary(report: Report) -> str:
     version = report.cluster_version or "unknown"
-    leader = f"leader {report.leader}" if report.leader else "no leader"
+    leaders = [row.name for row in report.rows if row.observed.is_leader]
+    leader = f"leader{'s' if leaders[1:] else ''} {join_words(leaders)}" if leaders else "no leader"
     alarms = f"alarms: {', '.join(report.alarms)}" if report.alarms else "no alarms"
     if not report.has_quorum and not report.alarms:
         alarms = "alarms unknown"
@@ -260,6 +267,15 @@ def _cluster_json(report: Report) -> dict[str, Any]:
         ],
         "edits": list(edits(report)),
         "fix": [_step_json(step) for step in fix.steps_of(report)],
+        "sides": [
+            {
+                "members": side.names,
+                "has_quorum": split_findings.serves(side, report.rows),
+                "revision": split_findings.revision(side, report.rows) or None,
+                "steps": [_step_json(step) for step in fix.steps_for(side, report)],
+            }
+            for side in report.sides
+        ],
     }
 
 

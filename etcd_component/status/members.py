@@ -9,7 +9,7 @@ import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -30,6 +30,7 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.etcd_api.members import (
     Alarm,
     Member,
+    Membership,
     parse_alarms,
     parse_members,
     parse_versions,
@@ -62,6 +63,8 @@ class ClusterStatus:
     """Whether authentication is enabled."""
     access: UsersAndRoles | None = None
     """Users and roles; None if no member answered."""
+    memberships: Mapping[str, Membership] = field(default_factory=dict)
+    """The answer of each member that was asked for its list, by client URL."""
 
 
 _HEALTH = "/health?exclude=NOSPACE&exclude=CORRUPT"
@@ -175,9 +178,12 @@ def _log_in(session: Connection, passwords: Sequence[str]) -> str:
 def _cluster_status(session: Connection, passwords: Sequence[str]) -> ClusterStatus:
     token = _log_in(session, passwords)
     call = partial(session.call, token=token, seconds=SECONDS)
+    answer = call("cluster/member/list", {})
+    members, cluster_id = parse_members(answer), answer.get("header", {}).get("cluster_id", 0)
     return ClusterStatus(
-        parse_members(call("cluster/member/list", {})),
+        members,
         parse_alarms(call("maintenance/alarm", {"action": "GET"})),
         rbac=bool(token),
         access=access.fetch(call),
+        memberships={session.url: Membership(int(cluster_id), members)},
     )

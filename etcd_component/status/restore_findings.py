@@ -30,7 +30,7 @@ def with_restores(
             and finding.key not in _OF_ANY_RESTORE
         )
         return
-    missed = _missed(observation)
+    missed = missed_restore(observation)
     split = list(_former_cluster(observation, missed))
     yield from split
     problem = "the cluster was restored without it, and it still has the former data"
@@ -61,7 +61,7 @@ def _unfinished(observation: Observation) -> Finding:
     return Finding(UNFINISHED, problem, remedy, way_back=way_back)
 
 
-def _missed(observation: Observation) -> list[str]:
+def missed_restore(observation: Observation) -> list[str]:
     """The declared members whose data is from before the last restore."""
     nodes = {name: facts for name, facts in observation.inspected.items() if facts.cluster_id}
     last = max((facts.restored for facts in nodes.values()), default=0)

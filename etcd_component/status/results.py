@@ -10,6 +10,7 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
+from etcd_component.shared.members.sides import Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
@@ -156,9 +157,13 @@ class Row:
 
     def repairable(self, key: str, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """A finding about this member that `etcd_repair` fixes."""
+        return Finding(key, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
+
+    @property
+    def next_repair(self) -> Edit:
+        """The edit that repairs this member."""
         used = self.declared.files.repair if self.declared and self.declared.files else 0
-        edit = Edit("etcd_repair", used + 1, self.name)
-        return Finding(key, message, Remedy("", repair=edit, up=UP), self.name, diff)
+        return Edit("etcd_repair", used + 1, self.name)
 
     @property
     def next_rejoin(self) -> Edit:
@@ -294,6 +299,8 @@ class Report:
     """Healthy voters that depend on established connections, because new ones fail."""
     stack: str = ""
     """The stack for commands to name; empty if it is the selected one."""
+    sides: tuple[Side, ...] = ()
+    """Those of a split brain; empty for one cluster."""
 
     @property
     def quorum(self) -> int:
@@ -304,7 +311,7 @@ class Report:
     def fault_tolerance(self) -> int:
         """How many more voters may fail before writes stop."""
         reliable = self.healthy_voters - len(self.unreliable)
-        return max(reliable - self.quorum, 0) if self.has_quorum else 0
+        return max(reliable - self.quorum, 0) if self.has_quorum and not self.sides else 0
 
     @property
     def exit(self) -> ExitStatus:

@@ -128,6 +128,14 @@ def query_members(
     voters.sort(key=lambda url: not statuses[url].is_leader)
     ways = [(url, used.get(url, connection.dial)) for url in voters]
     cluster_status = members.query_cluster(ways, tls, cluster.root_passwords)
+    listed = {member.id for member in cluster_status.members or ()}
+    leaders = sum(status.is_leader for status in statuses.values())
+    if listed and (leaders > 1 or any(statuses[url].id not in listed for url in voters)):
+        # The member that has answered may speak for only one side of a split brain.
+        ask = partial(members.query_cluster, tls=tls, passwords=cluster.root_passwords)
+        answers = [cluster_status, *for_each(ask, ([way] for way in ways[1:]))]
+        told = {url: each for answer in answers for url, each in answer.memberships.items()}
+        cluster_status = replace(cluster_status, memberships=told)
     undeclared = [
         member.client_url
         for member in cluster_status.members or ()

@@ -1,6 +1,7 @@
 """The smallest files that read as a database of etcd. `tests/backup` has real ones."""
 
 import hashlib
+import json
 import struct
 
 PAGE = 4096
@@ -15,13 +16,16 @@ def leaf(entries):
     return struct.pack("<QHHI", 0, 2, len(entries), 0) + elements + data
 
 
-def database(revision=7, index=9, pages=4, transaction=1):
+def database(revision=7, index=9, pages=4, transaction=1, members=()):
     """The content of a member's `db` file."""
     meta = struct.pack("<16x4I5Q", 0xED0CDAED, 2, PAGE, 0, 2, 0, 0, pages, transaction)
     buckets = {
         b"key": bytes(16) + leaf({struct.pack(">QcQ", revision, b"_", 0): b""}),
         b"meta": bytes(16) + leaf({b"consistent_index": struct.pack(">Q", index)}),
     }
+    if members:
+        entries = {b"%x" % each["ID"]: json.dumps(each).encode() for each in members}
+        buckets[b"members"] = bytes(16) + leaf(entries)
     return (2 * meta.ljust(PAGE, b"\0") + leaf(buckets)).ljust(pages * PAGE, b"\0")
 
 

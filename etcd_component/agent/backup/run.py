@@ -15,7 +15,7 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
-from etcd_component.agent.member import activity, software
+from etcd_component.agent.member import activity, software, split_brain
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
@@ -80,6 +80,10 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
         return
     client = Client(paths.pki, SHORT)
     instance = as_it_runs(instance, state, client)
+    if reason := split_brain.objection_to_backup(instance):
+        # The update goes on, because it may be the rejoin that ends the split.
+        say(f"{instance.name}: no backup now; " + reason)
+        return
     if not client.has_leader(instance.client_url):
         if _may_have_leader(instance):
             refuse(
@@ -275,6 +279,8 @@ class Job:
 
     def _save_own(self, snapshot: Path) -> Origin:
         """Outlasts an election: the voter whose backup this takes over may have led."""
+        if reason := split_brain.objection_to_backup(self._instance):
+            refuse(reason)
         url, waits = self._instance.client_url, self._run.waits
         end = time.monotonic() + waits.login
         with refusing(ApiError, f"{url} gives no snapshot"):

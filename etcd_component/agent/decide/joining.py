@@ -65,6 +65,8 @@ class Observed:
     """Peers are known, from the command line or from when it was last a member."""
     reports: PeerReports | None = None
     """The state of the peers; None if not queried yet."""
+    split: str = ""
+    """The refusal if those peers run as several clusters; otherwise empty."""
     may_wait: bool = True
     """Whether it may wait longer for a peer in a formed cluster."""
     began_with_others: bool = False
@@ -137,6 +139,9 @@ def decide(seen: Observed) -> Decision:
         return Step.DISCARD_BLANK if seen.is_blank else _with_data(seen)
     if seen.reports is None:
         return Step.ASK_PEERS
+    if seen.split:
+        # The other members of its former side may be about to stop for their own rejoins.
+        return Step.WAIT if seen.has_copy and seen.may_wait else Refuse(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])
     # The founders may be starting now, if this instance was declared together with them.

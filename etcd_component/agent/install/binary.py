@@ -118,4 +118,4 @@ def _link_if_down(run: Run[BinaryOptions]) -> None:
     if instance.holds_member and not is_active(paths.unit):
         software.link_version(paths, version)
         compose(paths)
-        restart_if_down(instance, state)
+        restart_if_down(instance, state, run.options)

@@ -82,7 +82,7 @@ def run(run: Run[VersionOptions]) -> None:
     say(f"{instance.name}: configuration and unit are in place")
     # `move-start` starts a member that has a new address.
     if state.has_membership and instance.holds_member and not state.is_moving:
-        restart_if_down(instance, state)
+        restart_if_down(instance, state, run.options)
 
 
 def _has_run_here(state: NodeState) -> bool:

@@ -15,7 +15,7 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
-from etcd_component.agent.member import attempt, data_owner
+from etcd_component.agent.member import attempt, data_owner, split_brain
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -82,9 +82,11 @@ def _decide(
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)
         if decision in {Step.ASK_PEERS, Step.WAIT}:
+            # This comes first, so that a side which stops meanwhile is not among the reports.
+            split = split_brain.objection_to_join(instance, run.options.peers)
             known = returning.peers_to_join(instance, state, run.options.peers)
             reports = peers.observe(session.client, known)
-            seen = replace(seen, reports=reports, may_wait=time.monotonic() < end)
+            seen = replace(seen, reports=reports, split=split, may_wait=time.monotonic() < end)
         elif decision is Step.TRY_DATA:
             seen = replace(seen, verdict=rejoin.examine(run, instance, state, session))
         elif decision is Step.ASK_FOUNDERS:

@@ -10,7 +10,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import leadership, membership, observe
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown
+from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown, split_brain
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
@@ -20,10 +20,10 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.machine.dependent_units import FOLLOW_AN_EXIT
 from etcd_component.shared.machine.paths import Paths
-from etcd_component.shared.members import leaving
+from etcd_component.shared.members import leaving, sides
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
@@ -44,6 +44,9 @@ def run(run: Run) -> None:
     instance, session = _load(paths), Session.of(run)
     dependents.require_none(paths.unit, f"{instance.name} cannot leave", *FOLLOW_AN_EXIT)
     doing("looking for the other members")
+    found = split_brain.require_one_running(instance, f"{instance.name} cannot leave")
+    if split_brain.is_stopped_side(instance, found):
+        warn(f"{instance.name} leaves with the writes of its side: {sides.in_a_clause(found)}")
     seen = _observe_peers(session.client, instance, state)
     departure = leaving.how_to_leave(seen)
     if isinstance(departure, Refuse):

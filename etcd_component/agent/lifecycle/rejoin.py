@@ -18,6 +18,7 @@ from etcd_component.agent.member import (
     readiness,
     software,
     space,
+    split_brain,
 )
 from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import markers
@@ -25,8 +26,11 @@ from etcd_component.agent.system import host, systemd
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
+from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.members import sides
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
+from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -78,6 +82,9 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
     """Why the member cannot run with its data; empty if it can. Raises Refusal."""
     if replaced := record.fenced(instance, state):
         return str(replaced)
+    if side := _side_to_join(run, instance):
+        return f"it is split off from {', '.join(side.names)}"
+    _require_answer_of_majority(run, instance, state, session.client)
     if _is_corrupt(run, instance, session):
         return "the alarm CORRUPT is raised for its data"
     if not software.has_program(instance.paths):
@@ -93,6 +100,42 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
     if not cause:
         say(Text("{name}: runs with its data; {etcd_rejoin} was not needed", name=instance.name))
     return cause
+
+
+def _side_to_join(run: Run[JoinOptions], instance: Instance) -> sides.Side | None:
+    """The other side of a split brain; None without one. Raises Refusal if none was chosen."""
+    found = split_brain.look(instance, run.options.peers)
+    if not found:
+        return None
+    own = sides.side_of(instance.name, found)
+    side = sides.side_to_join(own, found) if own else None
+    if side is None:
+        split_brain.refuse_until_chosen(f"{instance.name} keeps its data", found)
+    return side
+
+
+def _require_answer_of_majority(
+    run: Run[JoinOptions], instance: Instance, state: NodeState, client: Client
+) -> None:
+    """Raises Refusal if its data lacks most of its peers, and they are silent.
+
+    It would run with that data, as a cluster of its own, and the rejoin would count as done.
+    """
+    declared = parse_peers(run.options.peers)
+    own = client.members_or_none(instance.peer_url) or split_brain.stored_members(instance.data)
+    missing = [
+        peer
+        for peer in declared
+        if peer in state.known_peers
+        if not any(each.name == peer.name or peer.url in each.peer_urls for each in own)
+        if own and client.members_or_none(peer.url) is None
+    ]
+    if len(missing) >= quorum(len(declared) + 1):
+        refuse(
+            f"{instance.name} keeps its data: it is split off from"
+            f" {', '.join(peer.name for peer in missing)}, which do not answer."
+            f" {split_brain.CHOOSE}"
+        )
 
 
 def _is_corrupt(run: Run[JoinOptions], instance: Instance, session: Session) -> bool:
@@ -137,10 +180,19 @@ def set_data_aside(
             f"{instance.name} does not run, but new data would not fix that: {last_crash.text}. Fix"
             " it and run `pulumi up` again; its data was not changed"
         )
-    reference = _require_quorum_of_others(run, instance, state, session, cause)
+    side = _side_to_join(run, instance)
+    known = returning.peers_to_join(instance, state, run.options.peers)
+    others = [peer for peer in known if side is None or peer.name in side.names]
+    reference = _require_quorum_of_others(run, instance, others, session, cause)
     _check_room_for_copy(instance, reference)
     data_directory.require_movable(instance.data)
-    _warn_of_unreplicated_writes(instance, reference, last_crash.text)
+    if side:
+        warn(
+            f"{instance.name}: its side of the split brain may hold writes that the others lack;"
+            f" {ONLY_COPY}"
+        )
+    else:
+        _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.kept_copy(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)
     # It has been a member, even if the bootstrap was interrupted before that was recorded.
@@ -155,11 +207,11 @@ def set_data_aside(
 
 
 def _require_quorum_of_others(
-    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session, cause: str
+    run: Run[JoinOptions], instance: Instance, others: list[Peer], session: Session, cause: str
 ) -> MemberStatus:
     """The status of another voter, if the others have a quorum. Raises Refusal."""
     client = session.client
-    reports = peers.observe(client, returning.peers_to_join(instance, state, run.options.peers))
+    reports = peers.observe(client, others)
     if not reports.formed:
         lines = "".join(f"\n{report}" for report in [*reports.unreachable, *reports.idle])
         refuse(
@@ -170,7 +222,9 @@ def _require_quorum_of_others(
     members = members_to_join(run, instance, client, reports.formed[0].url)
     # Without a quorum no member accepts a login.
     check_quorum_of_others(instance, client, members)
-    session.choose(voter_urls(members, instance.peer_urls))
+    # The list may also have members that are split off with this one, and are about to stop.
+    asked = [each for each in members if each.is_at(peer.url for peer in reports.formed)]
+    session.choose([*dict.fromkeys([*voter_urls(asked), *voter_urls(members, instance.peer_urls)])])
     return session.require_status("No changes were made")
 
 

@@ -13,6 +13,7 @@ from etcd_component.agent.decide.peer_reports import FORMED, FORMING
 from etcd_component.agent.etcd import membership, observe
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.member import split_brain
 from etcd_component.agent.member.readiness import describe_peers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.members import at_peer_url, voter_urls
@@ -39,6 +40,7 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     if len(named) != 1:
         refuse("`remove-member` needs --lost NAME=PEER-URL")
     lost = named[0]
+    split_brain.require_one_running(instance, f"{lost.name} is not removed", run.options.peers)
     session.choose(_survivors(client, instance, lost, run.options.peers))
     members = session.members()
     declared = {instance.name, *(peer.name for peer in parse_peers(run.options.peers))}

@@ -11,6 +11,7 @@ from etcd_component.agent.member import (
     data_directory,
     readiness,
     software,
+    split_brain,
 )
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -34,6 +35,8 @@ def restore_membership(run: Run[VersionOptions], instance: Instance, state: Node
 
 def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> None:
     """Start a member that has its data, and promote it if it should vote. Raises Refusal."""
+    if not systemd.is_active(instance.paths.unit):
+        split_brain.require_safe_start(instance, run.options.peers)
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
     if bootstrap.has_begun(instance, state):

@@ -12,7 +12,7 @@ from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
-from etcd_component.agent.member import drift, readiness, software, space, start
+from etcd_component.agent.member import drift, readiness, software, space, split_brain, start
 from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
 from etcd_component.agent.member.turn import Turn
@@ -179,6 +179,8 @@ class Rollout:
         name, paths = self.instance.name, self.paths
         mine = version_change.own_version(self.instance, state, self.client)
         passed = self._prepare(mine) if self._is_active() else None
+        if passed is None:
+            split_brain.require_safe_start(self.instance, self.run.options.peers)
         if old_entries.must_be_left_behind(self.instance, mine, self.version):
             self._hand_over(passed)
             self._turn.confirm()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, space, start, way_back
+from etcd_component.agent.member import activity, space, split_brain, start, way_back
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
@@ -100,8 +100,13 @@ def pass_gate(
 
 
 def _view_with_way_back(instance: Instance, session: Session) -> View:
-    """Raises Refusal if the members allow the restart, but the network does not."""
+    """Raises Refusal if the members allow the restart, but the network does not.
+
+    It does so in a split brain too, which waiting does not end.
+    """
     view = view_of(instance, session)
+    if not view.raises_quota:
+        split_brain.require_one_running(instance, f"{instance.name} is not restarted")
     if _is_open(view):
         others = [each for each in view.others or () if each.is_voter]
         healthy = [each.listed for each in others if each.listed and not each.error]
@@ -124,6 +129,7 @@ def _disarms(session: Session, view: View) -> bool:
 def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb: str) -> None:
     """The gate, as far as it can be checked without a login. Raises Refusal: it is not `verb`."""
     doing("checking the other members before the restart")
+    split_brain.require_one_running(instance, f"{instance.name} is not {verb}")
     with refusing(ApiError, f"{instance.name} does not return its member list", "Run this again"):
         members = client.members(instance.peer_url)
 

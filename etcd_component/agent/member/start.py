@@ -24,7 +24,7 @@ from etcd_component.shared.values.parsing import value_in
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import NodeOptions
+    from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
 
 # The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
 
@@ -212,7 +212,13 @@ def repair_is_requested(state: NodeState, options: NodeOptions) -> bool:
     return options.repair > state.repair_done
 
 
-def restart_if_down(instance: Instance, state: NodeState) -> None:
+def _awaits_other_data(state: NodeState, options: NodeOptions) -> bool:
+    return options.rejoin > state.rejoin_done or not state.is_past_restore(options.restored)
+
+
+def restart_if_down(
+    instance: Instance, state: NodeState, options: PeerOptions | None = None
+) -> None:
     """Restart a member that is down, so that it uses its new files at once.
 
     A running member waits for its rollout. A broken member must not wait: it may need the new
@@ -223,6 +229,19 @@ def restart_if_down(instance: Instance, state: NodeState) -> None:
     if state.is_stopped_for_restore:
         # Its former data must not be served beside the restored data.
         say(f"{instance.name}: stays stopped until the restore is finished or given up")
+        return
+    from etcd_component.agent.member import split_brain
+
+    if (
+        options
+        and _awaits_other_data(state, options)
+        and not systemd.show(instance.paths.unit).enabled
+    ):
+        say(f"{instance.name}: is disabled, and stays stopped until its rejoin or restore")
+        return
+    found = split_brain.look(instance, options.peers if options else "")
+    if split_brain.is_stopped_side(instance, found):
+        say(f"{instance.name}: stays stopped, because it would run as a second cluster")
         return
     systemd.restart_without_waiting(instance.paths.unit)
     say(f"{instance.name}: was down; restarted with its new files")

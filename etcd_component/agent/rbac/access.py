@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.access import removed_by_update
 from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.member import split_brain
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.waits import attempts
@@ -40,6 +41,7 @@ def run(run: Run[AccessOptions]) -> None:
     """
     instance, session = Instance.load(run.paths), Session.of(run)
     doing(f"setting up access at {instance.client_url}")
+    split_brain.require_one_running(instance, "root's login is not changed")
     _await_login(session, instance)
     if not session.token:
         state = node_state.read(instance.paths)

@@ -10,6 +10,7 @@ from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.member import split_brain
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime import node_state
@@ -112,7 +113,9 @@ def _declarable(kind: str, name: str) -> str:
 
 
 def _log_in(run: Run[AccountOptions], session: Session) -> None:
-    session.choose_near(Instance.load(run.paths))
+    instance = Instance.load(run.paths)
+    split_brain.require_one_running(instance, "users and roles are not changed")
+    session.choose_near(instance)
     doing(f"setting up access at {session.endpoint}")
     if not (session.token or run.options.auth_off):
         refuse(

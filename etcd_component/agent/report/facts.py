@@ -25,6 +25,7 @@ from etcd_component.agent.member import (
     divergence,
     hidden_data,
     software,
+    split_brain,
     start,
 )
 from etcd_component.agent.pki import pigsty_paths
@@ -152,7 +153,7 @@ def _parts(target: Target, state: NodeState) -> _Parts:
         "journal": lambda: {"crash": rendered(last().text), "crash_kind": last().kind},
         "log": lambda: {"committed": log().committed, "terms": log().terms},
         "divergence": lambda: {"writes_only_here": divergence.look(instance(), unit(), log())},
-        "members": lambda: {"members": _members(target)},
+        "members": lambda: _members(target),
         "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
         "files": lambda: {
             "has_boot_drop_in": boot.is_intact(paths),
@@ -216,10 +217,12 @@ def without_membership(configuration: str) -> str:
     )
 
 
-def _members(target: Target) -> list[dict[str, Any]]:
-    """The member list from its own peer port, in etcd's format; empty if it does not answer."""
+def _members(target: Target) -> dict[str, Any]:
+    """The member list from its own peer port, in etcd's format; else that in its database."""
     members = Client(target.paths.pki, SHORT).members_or_none(target.peer_url)
-    return [
+    if not members:
+        return {"stored_members": split_brain.stored_members(target.data)}
+    listed = [
         {
             "ID": str(member.id),
             "name": member.name,
@@ -227,5 +230,6 @@ def _members(target: Target) -> list[dict[str, Any]]:
             "clientURLs": member.client_urls,
             "isLearner": member.is_learner,
         }
-        for member in members or ()
+        for member in members
     ]
+    return {"members": listed}

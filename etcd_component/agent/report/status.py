@@ -16,7 +16,7 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import divergence, hidden_data, readiness
+from etcd_component.agent.member import divergence, hidden_data, readiness, split_brain
 from etcd_component.agent.probes import crash, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, describe
@@ -30,6 +30,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say, use_terms
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths, clusters
+from etcd_component.shared.members import sides
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.lifecycle import JOINED
 from etcd_component.shared.observation.member import ObservedMember
@@ -182,6 +183,10 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
         )
     elif state.is_stopped_for_restore:
         put("to do       a restore has stopped it and is not finished; run `pulumi up`")
+    elif found := split_brain.look(instance):
+        put(f"split brain {sides.in_a_clause(found)}")
+        put(f"to do       {split_brain.CHOOSE}")
+        return False
     elif evidence := divergence.look(instance, unit):
         put(f"data        {PROBLEM} ({evidence})")
         put(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))

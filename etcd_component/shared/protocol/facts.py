@@ -159,6 +159,8 @@ class Facts:
     instance: str = ""
     """The name of the instance that the node holds; empty if there is none."""
     has_unreadable_backup_settings: bool = False
+    stored_members: tuple[Member, ...] = ()
+    """The member list in its database, if `members` is empty."""
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
 
     @property

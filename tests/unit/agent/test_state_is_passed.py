@@ -44,6 +44,7 @@ READS_AFTER = {
     "member.readiness:seal": "the wait until etcd is ready",
     "member.readiness:start_member": "a start",
     "member.relay:_destination": "the wait for a connection",
+    "member.split_brain:_accounts": "the gate, and the pause before a second look",
     "member.start:_withdraw_bootstrap": "the configuration, which a running join writes last",
     "restore.survivor:_start": "each pause",
     "restore.survivor:copy": "a start",

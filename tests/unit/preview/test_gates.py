@@ -56,7 +56,7 @@ def test_a_voter_that_lags_blocks_the_restart_of_the_others(observation, predict
 def test_a_voter_of_another_cluster_blocks_restarts(observation, predict):
     for seq, cluster_id in ((1, 7), (2, 7), (3, 8)):
         observation = with_facts(observation, seq, cluster_id=cluster_id)
-    reason = "etcd-3 is in another cluster, so etcd-1 and etcd-2 would not restart"
+    reason = "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"
     assert reason in predict(observation, RESTARTED)
 
 

@@ -1,0 +1,142 @@
+"""Comparing this member's cluster with those of its peers, before acting on the word of one."""
+
+from __future__ import annotations
+
+import json
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING, NoReturn
+
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.fence import callers, check, record
+from etcd_component.agent.runtime import node_state
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.members import parse_members
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members import sides
+from etcd_component.shared.members.peer import Peer, parse_peers
+from etcd_component.shared.members.sides import Account, Side
+from etcd_component.shared.restore import database_file
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from pathlib import Path
+
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+
+CHOOSE = "Run `etcd-cluster status`, and follow its steps for the side that you keep"
+_SECONDS = 1.5
+_PAUSE = 0.5
+
+
+def stored_members(data: Path) -> tuple[Member, ...]:
+    """The member list in a data directory; empty if it cannot be read."""
+    try:
+        values = database_file.values(data / "member/snap/db", b"members")
+        return parse_members([json.loads(value) for value in values])
+    except (database_file.Damaged, OSError, ValueError, ApiError):
+        return ()
+
+
+def look(instance: Instance, declared: str = "") -> tuple[Side, ...]:
+    """The sides among this member and the peers that answer; empty if they are one cluster.
+
+    `declared` is the option --peers.
+    """
+    if not sides.find(_accounts(instance, declared)):
+        return ()
+    # A member that replays its log after a start has an old member list for a moment.
+    time.sleep(_PAUSE)
+    return sides.find(_accounts(instance, declared))
+
+
+def _accounts(instance: Instance, declared: str) -> list[Account]:
+    state, own = node_state.read(instance.paths), Peer(instance.name, instance.peer_url)
+    named = parse_peers(declared)
+    by_url = {peer.url: peer for peer in (*record.peers(instance), *named, own)}
+    known = [*by_url.values()]
+    if instance.holds_member:
+        # A member that was alone at its last update knows the others only as callers.
+        former = [Peer(each.name, each.peer_url) for each in record.left_behind(instance, state)]
+        known += callers.unknown(own.url, [*known, *former, *state.left_behind])
+    answers = check.Poll(Client(instance.paths.pki), _SECONDS).ask(known)
+    accounts = [
+        Account(peer.name, peer.url, answers[peer].cluster_id, answers[peer].members)
+        for peer in known
+        if peer in answers
+    ]
+    if own not in answers and state.has_joined:
+        cluster_id, members = wal.cluster_id(instance.data), stored_members(instance.data)
+        accounts.append(Account(own.name, own.url, cluster_id, members, runs=False))
+    # The machine of a former peer may serve another stack by now.
+    ours = {own.url, *(peer.url for peer in named)}
+    ours |= {entry.peer_url for each in accounts if each.peer_url in ours for entry in each.members}
+    # The fence deals with a cluster that a restore has replaced.
+    replaced = state.replaced.cluster_id if state.replaced else None
+    relevant = (
+        _named(each)
+        for each in accounts
+        if each.peer_url in ours or instance.own_among(each.members)
+        if each.cluster_id != replaced
+    )
+    # A member may answer at a former address too.
+    return [*{each.name: each for each in relevant}.values()]
+
+
+def _named(account: Account) -> Account:
+    """A caller is known only by its address, until it has answered."""
+    entry = account.entry_in(account.members)
+    is_address = account.peer_url.startswith(f"https://{account.name}:")
+    return replace(account, name=entry.label) if entry and is_address else account
+
+
+def is_stopped_side(instance: Instance, found: Sequence[Side]) -> bool:
+    """Whether a start of this member would bring a second cluster back.
+
+    It could also stop the one that runs: etcd exits when a peer says that it was removed.
+    """
+    own = sides.side_of(instance.name, found)
+    return own is not None and not own.running
+
+
+def require_one_running(instance: Instance, denial: str, declared: str = "") -> tuple[Side, ...]:
+    """Raises Refusal, which begins with `denial`, if several sides run. Returns all sides."""
+    found = look(instance, declared)
+    if len(sides.running(found)) > 1:
+        refuse_until_chosen(denial, found)
+    return found
+
+
+def require_safe_start(instance: Instance, declared: str) -> None:
+    """Raises Refusal if this member's side is stopped, and another one runs."""
+    found = look(instance, declared)
+    if is_stopped_side(instance, found):
+        refuse_until_chosen(f"{instance.name} is not started", found)
+
+
+def objection_to_join(instance: Instance, declared: str) -> str:
+    """Why it is open which cluster this instance should join; empty if at most one runs."""
+    found = sides.running(look(instance, declared))
+    return f"{instance.name} cannot join: {sides.in_a_clause(found)}. {CHOOSE}" if found[1:] else ""
+
+
+def objection_to_backup(instance: Instance) -> str:
+    """Why this member takes no backup; empty unless a side at least as large as its own runs.
+
+    Its backup would become `latest`, and would count for the schedule and retention of the others.
+    """
+    found = look(instance)
+    own = sides.side_of(instance.name, found)
+    if own is None or all(len(each.running) < len(own.running) for each in found if each != own):
+        return ""
+    return (
+        f"{sides.in_a_clause(found)}. Only the side with the most running members takes backups."
+        f" {CHOOSE}"
+    )
+
+
+def refuse_until_chosen(denial: str, found: Iterable[Side]) -> NoReturn:
+    """Raises Refusal, which begins with `denial`."""
+    refuse(f"{denial}: {sides.in_a_clause(found)}. {CHOOSE}")

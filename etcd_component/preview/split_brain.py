@@ -1,0 +1,33 @@
+"""What an update does to a cluster with a split brain. Pure."""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.model.words import join_words
+from etcd_component.plan.changes import PlannedChanges
+from etcd_component.shared.members import sides
+from etcd_component.shared.members.sides import Side
+
+
+def losses(found: Sequence[Side], step: PlannedChanges) -> Iterator[str]:
+    """A warning for each side that the update gives up."""
+    gone = {*step.rejoins, *step.leaves, *step.lost}
+    for side in found:
+        if gone.issuperset(side.names):
+            yield (
+                f"this update gives up the side of {join_words(side.names)}, so the cluster loses"
+                " the acknowledged writes that only this side has"
+            )
+
+
+def refusal(found: Sequence[Side], step: PlannedChanges) -> str:
+    """Why the nodes would refuse the update; empty if it ends the split or changes no member."""
+    remaining = [
+        side
+        for side in found
+        if not ({*side.names} <= {*step.rejoins} and sides.side_to_join(side, found))
+        if side.running or not {*side.names} <= {*step.rejoins, *step.leaves, *step.lost}
+    ]
+    changes = step.restarts or step.joins or step.rejoins or step.leaves or step.lost
+    if not changes or len(remaining) <= 1:
+        return ""
+    return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"

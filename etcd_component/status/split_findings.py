@@ -1,0 +1,94 @@
+"""The finding about a split brain, and the steps that keep each of its sides. Pure."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Command, Edit, Manual, Remedy, Step
+from etcd_component.model import quorum
+from etcd_component.model.words import join_words
+from etcd_component.shared.machine.service import ALONE
+from etcd_component.shared.members import sides
+from etcd_component.shared.members.sides import Side
+from etcd_component.shared.operations.operations import Trouble
+from etcd_component.shared.values.parsing import value_in
+from etcd_component.status.results import Finding, Report, Row
+from etcd_component.status.symptoms import SEE_CAUSE
+
+SPLIT_BRAIN = "split-brain"
+_CHOOSE = Remedy(
+    "see `etcd-cluster help split-brain`",
+    choose=Manual(
+        Action.DECIDE,
+        "choose the side to keep, before you start a member or mend the network. With Patroni,"
+        " keep the side that PostgreSQL's primary uses, and check for a second primary. The"
+        " cluster LOSES THE WRITES that only another side has; its nodes keep a copy of their data",
+    ),
+)
+
+
+def with_split(
+    found: Sequence[Side], rows: tuple[Row, ...], others: Iterable[Finding]
+) -> Iterator[Finding]:
+    """That finding, then the `others` without their advice, which would choose a side unasked."""
+    if not found:
+        yield from others
+        return
+    states = "; ".join(_state(side, rows) for side in found)
+    yield Finding(SPLIT_BRAIN, f"{sides.in_a_clause(found)}. {states}", _CHOOSE)
+    for finding in others:
+        is_neutral = finding.note or finding.trouble in {Trouble.DISK_FULL, Trouble.SLOW_DISK}
+        yield finding if is_neutral else replace(finding, remedy=SEE_CAUSE, way_back=NO_REMEDY)
+
+
+def serves(side: Side, rows: Iterable[Row]) -> bool:
+    """Whether one of its members reads through a quorum."""
+    return any(row.observed.healthy for row in rows if row.name in side.names)
+
+
+def revision(side: Side, rows: Iterable[Row]) -> int:
+    """The highest one among its members; 0 if none answers."""
+    return max((row.observed.revision for row in rows if row.name in side.names), default=0)
+
+
+def _state(side: Side, rows: tuple[Row, ...]) -> str:
+    state = "serving" if serves(side, rows) else "not serving" if side.running else "no answer"
+    number = revision(side, rows)
+    return f"{join_words(side.names)}: {state}" + (f", at revision {number}" if number else "")
+
+
+def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
+    """What makes one cluster with the data of this side.
+
+    The other sides stop first. After `force-new-cluster`, they would make its members exit.
+    """
+    rows = [row for row in report.rows if row.declared]
+    kept = [row for row in rows if row.name in side.names]
+    dropped = [row for row in rows if row.name not in side.names]
+    for row in dropped:
+        is_off = row.facts and row.facts.unit == "inactive" and not row.facts.is_enabled
+        if sides.side_of(row.name, report.sides) and not is_off:
+            yield Command(f"systemctl disable --now {ALONE} {row.unit}", row.name)
+    if any(row.is_ailing or not row.facts for row in rows):
+        yield Manual(Action.MEND_NETWORK, "make sure that all machines run and reach each other")
+    for row in kept:
+        if row.name not in side.running:
+            yield Command(f"systemctl enable --now --no-block {row.unit}", row.name)
+    voters = [row for row in kept if row.observed.is_voter]
+    if serves(side, rows) or len(voters) >= quorum(len(side.voters) or 1):
+        yield from _corrections(kept)
+        yield from (row.next_rejoin for row in dropped)
+    else:
+        newest = max(voters or kept, key=lambda row: row.observed.revision)
+        yield Edit("etcd_restore", {"from": newest.name, "number": report.cluster.restored + 1})
+    yield UP
+
+
+def _corrections(kept: Sequence[Row]) -> Iterator[Step]:
+    """Undo what would keep the others from joining, or would remove them at the next start."""
+    for row in kept:
+        entry, url = row.observed.listed, row.declared.peer_url if row.declared else ""
+        if entry and url not in entry.peer_urls:
+            yield Command(f"etcdctl member update {entry.id:x} --peer-urls={url}")
+    for row in kept:
+        if row.facts and value_in(row.facts.configuration, "force-new-cluster"):
+            yield row.next_repair
