@@ -194,6 +194,9 @@ OLDEST, *_, NEWEST = SUPPORTED.values()
 DEFAULT = SUPPORTED["3.6"]
 """Its newest release with a checksum is the default of `etcd_version`."""
 
+RECOMMENDED = SUPPORTED["3.7"]
+"""New projects name its newest release with a checksum, which must have no known vulnerability."""
+
 
 def like(name: str) -> Minor:
     """The record of a minor version. An etcd without one is assumed to behave like the newest.
