@@ -59,9 +59,9 @@ class Data:
         if source is Source.FILE:
             self._source = str(self._site.save_snapshot(f"snapshot-{self._expected}.db"))
         elif source in {Source.BACKUP, Source.LATEST}:
-            stored = re.search(r"(\S+) is stored", self._site.stack.action("backup"))
+            stored = re.findall(r"(\S+) is stored", self._site.stack.action("backup"))
             assert stored
-            self._source = stored[1]
+            self._source = stored[-1]
         return after if source.is_newest else after.restoring_from(self._source)
 
     def fetch_final_snapshot(self, nodes: Iterable[int], printed: str) -> str:

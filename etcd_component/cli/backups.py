@@ -24,6 +24,7 @@ from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode
 from etcd_component.model.words import join_words
+from etcd_component.plan import backup_first
 from etcd_component.remote_agent import agent_file, transcript
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import Backup, listing
@@ -65,16 +66,45 @@ def show(
 
 def take(stack: str, cluster: str | None, **flags: Any) -> None:
     """Take a backup of each cluster now. Raises ReportedError at the end, if one has failed."""
-    errors = []
-    for chosen in _with_backups(Stack(stack, **flags), cluster):
-        try:
-            with progress.shown(f"Taking a backup of the cluster {chosen.name}"):
-                printed = _on_a_voter(chosen, ["backup"])
-            terminal.paragraphs(*transcript.for_people(printed.split("\n")))
-        except ReportedError as error:
-            errors.append(str(error))
-    if errors:
+    clusters = _with_backups(Stack(stack, **flags), cluster)
+    if errors := [error for chosen in clusters if (error := _take(chosen))]:
         raise ReportedError("\n".join(errors))
+
+
+def _take(cluster: Cluster) -> str:
+    """Back up to all targets from the first voter that is reached. Returns why that failed.
+
+    A directory may be lost with its machine, so more voters are asked until two have a backup.
+    """
+    wanted = 2 if backup_first.further_voters(cluster) else 1
+    flags = ["--with-second"] if wanted > 1 else []
+    holders: list[str] = []
+    faults, failure = [], ""
+    for voter in cluster.voters:
+        is_further = bool(holders or failure)
+        if len(holders) == wanted or (is_further and wanted == 1):
+            break
+        try:
+            _take_on(voter, ["--local"] if is_further else flags)
+            holders.append(voter.name)
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
+            if isinstance(error, nodes.AgentError) and not is_further:
+                failure = str(error)
+    if 0 < len(holders) < wanted:
+        terminal.say(
+            f"warning: {cluster.name}: no second voter could take a backup, so the one on"
+            f" {holders[0]} would be lost with that machine ({'; '.join(faults)})"
+        )
+    return failure if holders or failure else _unreachable(cluster, faults)
+
+
+def _take_on(voter: Instance, flags: list[str]) -> None:
+    """Have a voter take a backup, and print what it says. Raises InspectionError."""
+    arguments = ["backup", *flags, "--cluster", voter.cluster]
+    with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
+        printed = nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS)
+    terminal.paragraphs(*transcript.for_people(printed.split("\n")))
 
 
 def verify(
@@ -229,20 +259,23 @@ def _files_through_a_voter(
     raise StoreError(f"no node can read it ({faults}). {OWN_CREDENTIALS}")
 
 
-def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None = None) -> str:
+def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO) -> str:
     """Run the agent on the first voter's node that can be reached. Raises ReportedError."""
     arguments = [*arguments, "--cluster", cluster.name]
     faults = []
     for voter in cluster.voters:
-        if stdin:
-            stdin.seek(0)
+        stdin.seek(0)
         try:
-            return nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS, stdin or b"")
+            return nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS, stdin)
         except nodes.AgentError:
             raise
         except InspectionError as error:
             faults.append(f"{voter.name}: {error}")
-    raise ReportedError(
+    raise ReportedError(_unreachable(cluster, faults))
+
+
+def _unreachable(cluster: Cluster, faults: list[str]) -> str:
+    return (
         f"no node of {cluster.name} can be reached ({'; '.join(faults)}); check the machines and"
         " the login"
     )

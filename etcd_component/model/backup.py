@@ -68,6 +68,11 @@ class Backup:
         return (*self.recipients, *((self.key.recipient,) if self.key else ()))
 
     @property
+    def has_directory(self) -> bool:
+        """Whether a target is a directory, in which each node may have its own backups."""
+        return any(target.kind == "directory" for target in self.targets)
+
+    @property
     def user(self) -> User:
         """The user that takes snapshots. etcd allows that to the role root only."""
         return User(USER, (ROOT,), None, self.password_generation)

@@ -163,7 +163,13 @@ class ClusterResources:
             opts = retained if instance.lost else self._child
             order = adoption.guard_order(context, [each.guard for each in instances.values()])
             instances[name] = Instance(
-                instance, context, sources.get(name, Sources()), after, opts, guard_order=order
+                instance,
+                context,
+                sources.get(name, Sources()),
+                after,
+                opts,
+                guard_order=order,
+                backups=[step for each in instances.values() for step in each.backed_up],
             )
         for name in sorted(unjoined.keys() - instances.keys()):
             removed[name] = member.remove(instances[remover], name, unjoined[name], "former")

@@ -1,13 +1,14 @@
 """The last backups of a cluster, as its nodes remember them, and findings about old ones."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
-from etcd_component.status.results import Finding
+from etcd_component.status.results import Finding, Row
 
 _BACKUP = Command("etcd-cluster backup")
 
@@ -19,6 +20,12 @@ def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFact
         for backup in facts.backups if isinstance(facts, Facts) else ():
             by_target.setdefault(backup.target, []).append(backup)
     return tuple(_merged(backups, now) for _, backups in sorted(by_target.items()))
+
+
+def unseen_voters(rows: Iterable[Row]) -> list[str]:
+    """The voters whose nodes have not reported their backups, and may have taken newer ones."""
+    voters = (row for row in rows if row.declared and not row.declared.learner)
+    return [row.name for row in voters if not (row.facts and row.facts.backups)]
 
 
 def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
@@ -43,22 +50,29 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
 
 
 def backup_findings(
-    backups: Iterable[BackupFacts], now: float, cluster: str, voter: str = ""
+    backups: Iterable[BackupFacts],
+    now: float,
+    cluster: str,
+    voter: str = "",
+    unseen: Sequence[str] = (),
 ) -> Iterator[Finding]:
     """Findings about targets that fail, or whose newest or newest verified backup is too old.
 
-    `voter` is an instance whose node can take a backup.
+    `voter` is an instance whose node can take a backup. For `unseen`, see `unseen_voters`.
     """
+    doubt = f" (those of {join_words(unseen)} are unknown)" if unseen else ""
+    none = "is unknown" if unseen else "is missing"
     for backup in backups:
         reason = f": {backup.error}" if backup.error else ""
         look = _find_error(backup, cluster)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
-            age = f"is {described_age(now - backup.taken)} old" if backup.taken else "is missing"
+            age = f"is {described_age(now - backup.taken)} old{doubt}" if backup.taken else none
             message = f"the newest backup in target {backup.target} {age}{reason}"
             yield Finding("backup-old", message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
-                f"no recent backup in target {backup.target} was verified by a restore{reason}"
+                f"no recent backup in target {backup.target} was verified by a restore"
+                f"{doubt}{reason}"
             )
             yield Finding("backup-unverified", message, look)
         elif backup.failures:

@@ -24,6 +24,7 @@ from tests.live.test_status import read_status
 pytestmark = pytest.mark.feature("backup")
 
 BUCKET = "backups"
+BREAK_DIRECTORY = "rm -rf /var/backups/etcd; touch /var/backups/etcd"
 KEY = "inventory.etcd.vars.etcd_backup.targets.offsite.secret_key"
 PASSPHRASE = "inventory.etcd.vars.etcd_backup.passphrase"
 
@@ -93,6 +94,49 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     new_stack.up()
     assert keys(connect(new_stack)) == ["/before"]
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
+
+
+def test_backup_by_command_is_kept_on_a_second_voter(nodes, backed_up):
+    def holders():
+        printed = backed_up.action("backup")
+        stored = re.findall(r"etcd-(\d): (\S+) is stored", printed)
+        for seq, name in stored:
+            shell(nodes, FIRST + int(seq) - 1, f"test -s /var/backups/etcd/{name}.db")
+        return [seq for seq, _ in stored], "warning" in printed
+
+    assert holders() == (["1", "2"], False)
+    shell(nodes, FIRST + 1, BREAK_DIRECTORY)
+    assert holders() == (["1", "3"], False)
+    shell(nodes, FIRST + 2, BREAK_DIRECTORY)
+    assert holders() == (["1"], True)
+
+
+@pytest.mark.slow
+def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, backed_up, connect):
+    stack = backed_up
+    connect(stack)("put", "/before", "1")
+    shell(nodes, FIRST + 1, BREAK_DIRECTORY)
+    stack.edit(etcd_version="3.7.3")
+    text = stack.up().text
+    assert "etcd-2: the update goes on without a backup on this machine" in text
+    name = re.search(r"etcd-3: (\S+) is stored", text)[1]
+    assert stack.up().changed == {}
+
+    nodes.kill(FIRST)
+    nodes.kill(FIRST + 1)
+    shell(
+        nodes, FIRST + 2, "systemctl stop etcd_backup.timer; rm /var/lib/etcd-node/*/backups.json"
+    )
+    text = stack.status().text
+    assert "newest backup in local: unknown" in text
+    assert "backups of etcd-1, etcd-2: unknown" in text
+
+    hosts = {1: {"etcd_lost": True}, 2: {"etcd_lost": True}, 3: {}}
+    restore = {"from": name, "number": 1}
+    write_hosts(stack, nodes, hosts, etcd_backup=True, etcd_version="3.7.3", etcd_restore=restore)
+    assert "disks of etcd-1 and etcd-2 are no longer" in " ".join(stack.preview().text.split())
+    stack.up()
+    assert keys(connect(stack)) == ["/before"]
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup import encryption, local_copy
 from etcd_component.agent.backup.record import Record
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
@@ -21,7 +21,7 @@ from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
@@ -51,7 +51,13 @@ def run(run: Run[BackupOptions]) -> None:
     """Now, or with --scheduled where one is due. Raises Refusal if a target got none."""
     paths, state = run.paths, node_state.read(run.paths)
     instance = as_it_runs(Instance.load(paths), state, Client(paths.pki, SHORT))
-    _, errors = Job(run, instance, BackupSettings.load(paths)).do(scheduled=run.options.scheduled)
+    options, settings = run.options, BackupSettings.load(paths)
+    if options.local:
+        _, errors = _take_local(run, instance)
+    else:
+        if not (options.scheduled or options.with_second):
+            local_copy.warn_if_single(instance.name, settings)
+        _, errors = Job(run, instance, settings).do(scheduled=options.scheduled)
     for error in errors[1:]:
         complain(f"{instance.name}: " + error)
     if errors:
@@ -61,7 +67,7 @@ def run(run: Run[BackupOptions]) -> None:
 def before_change(run: Run[BackupFirstOptions]) -> None:
     """Take one before an edit that is hard to undo, if the cluster has backups.
 
-    Raises Refusal if no target got it.
+    Raises Refusal if no target got it, except with --local.
     """
     paths, number = run.paths, run.options.restored
     instance = Instance.find(paths)
@@ -84,6 +90,36 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
         # The update goes on, because it may be the rejoin that ends the split.
         say(f"{instance.name}: no backup now; " + reason)
         return
+    if run.options.local:
+        is_stored, errors = _take_local(run, instance, before_edit=True)
+        outcome = "" if is_stored else "the update goes on without a backup on this machine: "
+        for error in errors:
+            warn(f"{instance.name}: {outcome}" + error)
+    else:
+        _take_required(run, instance, client)
+
+
+def _take_local(
+    run: Run, instance: Instance, *, before_edit: bool = False
+) -> tuple[bool, list[str]]:
+    """Like `Job.do`, for the targets on this machine's disks."""
+    paths = instance.paths
+    try:
+        settings = local_copy.narrowed(BackupSettings.load(paths))
+        mounts.require(paths.backup_work)
+    except Refusal as refusal:
+        return False, [str(refusal)]
+    if not settings.targets:
+        say(f"{instance.name}: takes no further backup, because no target is on its own disks")
+        return False, []
+    if not Client(paths.pki).has_leader(instance.client_url):
+        return False, ["its etcd does not serve"]
+    local_copy.await_new_name()
+    return Job(run, instance, settings, before_edit=before_edit).do()
+
+
+def _take_required(run: Run, instance: Instance, client: Client) -> None:
+    """The first voter's backup before an edit. Raises Refusal if no target got it."""
     if not client.has_leader(instance.client_url):
         if _may_have_leader(instance):
             refuse(
@@ -96,7 +132,10 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
             )
         say(f"{instance.name}: does not serve, so no backup can be taken")
         return
-    is_stored, errors = Job(run, instance, BackupSettings.load(paths), before_edit=True).do()
+    settings = BackupSettings.load(instance.paths)
+    if settings.voters == 1:
+        local_copy.warn_if_single(instance.name, settings)
+    is_stored, errors = Job(run, instance, settings, before_edit=True).do()
     for error in errors:
         warn(f"{instance.name}: " + error)
     if not is_stored:

@@ -211,12 +211,15 @@ class BackupOptions(NodeOptions):
     """The options of `backup`."""
 
     scheduled: Annotated[bool, "take a backup only if one is due"] = False
+    local: Annotated[bool, "store it only in the directories on this machine's disks"] = False
+    with_second: Annotated[bool, "the caller has a second voter take one too"] = False
 
 
 class BackupFirstOptions(NodeOptions):
     """The options of `backup-first`."""
 
     change: Annotated[str, "the change that follows; only informative"] = ""
+    local: Annotated[bool, "store it only on this machine's disks; a failure is a warning"] = False
 
 
 class BackupFilesOptions(NodeOptions):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import claim_file, node_state
-from etcd_component.agent.runtime.options import GuardOptions, UninstallOptions
+from etcd_component.agent.runtime.options import BackupFirstOptions, GuardOptions, UninstallOptions
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
@@ -57,7 +57,9 @@ def recorded_data(paths: Paths) -> str:
 def require(run: Run) -> None:
     """Raises Refusal if the command would write, delete or start on a disk that is missing."""
     found = missing(run.paths) if uses_data(run) else None
-    if found is None and run.word in _WITH_SNAPSHOTS:
+    # A further voter's backup looks for itself, because it must not fail the update.
+    is_optional = isinstance(run.options, BackupFirstOptions) and run.options.local
+    if found is None and run.word in _WITH_SNAPSHOTS and not is_optional:
         found = mounts.missing(run.paths.backup_work)
     if found:
         name = claim_file.held(run.paths).name or run.paths.cluster

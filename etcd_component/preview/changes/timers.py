@@ -6,26 +6,34 @@ from typing import Any
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
+from etcd_component.plan.backup_first import is_due
 from etcd_component.render import desired_state
-from etcd_component.render.backup import guarded
 from etcd_component.state.records.cluster import ClusterRecord
 
 
 def backup_first(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """A sentence if a backup is taken before everything else."""
-    if ca_renewal.has_expired(previous):
-        return
-    changes = (previous.of(voter.name).backed_up_before for voter in cluster.voters)
-    former = next((change for change in changes if change is not None), "")
-    if cluster.settings.backup and former not in {"", guarded(cluster)}:
+    if is_due(previous, cluster) and not ca_renewal.has_expired(previous):
         yield "a backup is taken first"
 
 
 def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     """Sentences about the backups and the rule of an existing cluster, if they change."""
     before, after = previous.declared, desired_state.cluster_document(cluster)
+    yield from _left_on_nodes(previous, cluster)
     yield from _backups(before.get("backup") or {}, after["backup"])
     yield from _defrag(before.get("defrag") or {}, after.get("defrag") or {})
+
+
+def _left_on_nodes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
+    """A sentence if voters are lost or removed that keep backups in a directory."""
+    targets = (previous.declared.get("backup") or {}).get("targets", {})
+    staying = {each.name for each in cluster.present}
+    gone = (previous.of(name) for name in previous.members if name not in staying)
+    names = [each.name for each in gone if not (each.is_learner or each.is_removed_as_lost)]
+    if names and any(target["kind"] == "directory" for target in targets.values()):
+        nodes = join_words(sorted(names))
+        yield f"backups on the disks of {nodes} are no longer available for a restore"
 
 
 def _backups(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:

@@ -40,14 +40,19 @@ class Instance(pulumi.ComponentResource):
         opts: pulumi.ResourceOptions,
         *,
         guard_order: pulumi.ResourceOptions,
+        backups: Sequence[pulumi.Resource],
     ) -> None:
-        """Prepare the node, once all in `after` are done: everything but starting etcd."""
+        """Prepare the node, once all in `after` are done: everything but starting etcd.
+
+        `backups` are those that other voters take before this one.
+        """
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
         self.steps = steps = Steps(self, model, context)
         self.checked = claimed = node.claim(steps, [*after, *sources.resources])
         checked = node.removal_check(steps, claimed)
         self.guard = node.guard(steps, checked, guard_order)
-        ready = [checked, *files.back_up_first(steps, checked)]
+        self.backed_up = files.back_up_first(steps, checked, backups)
+        ready = [checked, *self.backed_up]
         child = pulumi.ResourceOptions(parent=self)
         keeps = context.cluster.settings.keeps_certificates
         self.identity = None if keeps else context.pki.issue(model.name, child, member=model)

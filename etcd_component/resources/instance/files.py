@@ -7,6 +7,7 @@ import pulumi
 from etcd_component import render
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
+from etcd_component.plan import backup_first
 from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
@@ -18,12 +19,31 @@ from etcd_component.shared.io.proxy import LOGIN_NAME
 from etcd_component.shared.protocol.sections import join_sections
 
 
-def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resource]:
-    """Take a backup before the version, a CA or all data change. The first voter does."""
+def back_up_first(
+    steps: Steps, checked: pulumi.Resource, earlier: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
+    """Take a backup before the version or a CA changes. `earlier` are those of other voters.
+
+    The first voter stores it in all targets, and each further one keeps another on its own disk.
+    """
     cluster, opts = steps.cluster, steps.after([checked])
-    if not cluster.settings.backup or steps.model != cluster.voters[0]:
+    if not cluster.settings.backup:
         return []
-    return [steps.run("backup-first", ("--change", backup_files.guarded(cluster)), opts=opts)]
+    change = ("--change", backup_files.guarded(cluster))
+    if steps.model == cluster.voters[0]:
+        return [steps.run("backup-first", change, opts=opts)]
+    if steps.model not in backup_first.further_voters(cluster):
+        return []
+    if backup_first.is_due(steps.context.previous, cluster):
+        # One at a time, so that the snapshots never load the disks of a majority.
+        turn = ordering.unfinished(earlier).apply(lambda _: [checked])
+        opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
+    # Not `steps.command`: it would run again for a rejoin, and back up the data that is in doubt.
+    restored = [("--restored", str(number))] if (number := steps.context.restored) else []
+    create = steps.subject.apply(
+        lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
+    )
+    return [steps.machine.run(steps.name("backup-first"), create=create, opts=opts)]
 
 
 def binary(

@@ -8,7 +8,7 @@ from pulumi_command import remote
 
 from etcd_component.model import Instance, resource_names
 from etcd_component.model.resource_names import Step
-from etcd_component.plan import moves
+from etcd_component.plan import backup_first, moves
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
@@ -41,13 +41,14 @@ class Steps:
         previous = context.previous
         self.parent, self.model, self.context = parent, model, context
         self.cluster = context.cluster
+        is_backup_deferred = context.is_new or backup_first.can_wait(previous, self.cluster, model)
         self.machine = Machine(
             model.node,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
             must_run=[*map(self.name, _to_run_again(previous, model))],
-            defer=[self.name("backup-first")] if context.is_new else [],
+            defer=[self.name("backup-first")] if is_backup_deferred else [],
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)

@@ -135,11 +135,33 @@ def test_a_target_that_fails_is_listed_with_the_reason(targets: FakeTargets) -> 
 
 
 def test_the_first_reachable_voter_takes_a_backup(targets: FakeTargets) -> None:
+    targets.backup = Backup(targets=(OFF_SITE,))
     targets.unreachable = {"etcd-1"}
     assert printed("backup") == "etcd-2: etcd-x is stored in local"
     targets.unreachable = {"etcd-1", "etcd-2", "etcd-3"}
     with pytest.raises(ReportedError, match="no node of etcd can be reached"):
         backups.take("prod", None)
+
+
+@pytest.mark.parametrize(
+    ("down", "holders"), [("", "12"), ("1", "23"), ("2", "13"), ("23", "1"), ("12", "3")]
+)
+def test_a_second_voter_keeps_a_backup_or_there_is_a_warning(targets, down, holders):
+    targets.unreachable = {f"etcd-{seq}" for seq in down}
+    text = printed("backup")
+    assert re.findall(r"(\d): etcd-x is stored", text) == list(holders)
+    assert ("warning: etcd: no second voter" in text) == (len(holders) == 1)
+    local = [name for name, line in targets.commands if "--local" in line]
+    assert local == [name for name, _ in targets.commands if name > f"etcd-{holders[0]}"]
+
+
+@pytest.mark.parametrize(("full", "status"), [("etcd-1", 1), ("etcd-2", 0)])
+def test_only_a_failure_of_the_first_voter_fails_the_command(targets, monkeypatch, full, status):
+    def run(node, *more):
+        return (1, "", "it is full") if node.directory.name == full else targets.run(node, *more)
+
+    monkeypatch.setattr(client, "run_command", run)
+    assert printed("backup", status=status).count("is stored") == 2
 
 
 def test_a_failed_cluster_does_not_stop_the_others(

@@ -6,7 +6,7 @@ import pulumi
 import pytest
 
 from etcd_component.model import Backup, Restore
-from etcd_component.plan import replacements
+from etcd_component.plan import absent, replacements
 from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import record_of, stack_of, state_after
@@ -53,6 +53,29 @@ def test_first_edit_backs_up_and_rolls_with_the_usual_command(edited):
     assert BACKUP in update.command("etcd-1-binary").depends_on
     later = recorded(edited, before=state_of(update))
     assert later.command(BACKUP).inputs == update.command(BACKUP).inputs
+
+
+FURTHER = {"etcd-2-backup-first", "etcd-3-backup-first"}
+
+
+def test_further_voters_keep_a_backup_before_an_upgrade_but_not_before_a_repair():
+    update = recorded(UPGRADED, before=state())
+    assert all("--local" in update.node_commands[name].script for name in FURTHER)
+    assert "etcd-2-backup-first" in update.command("etcd-2-binary").depends_on
+    assert FURTHER.isdisjoint(recorded(REPAIRED, before=state()).node_commands)
+
+
+def test_further_voters_of_release_0_5_connect_only_for_an_edit_and_if_they_are_there():
+    before = state_after(created(), without=lambda each: each.name in FURTHER)
+    assert FURTHER.isdisjoint(recorded(MODEL, before=before).node_commands)
+    update = recorded(absent.without(UPGRADED, UPGRADED.instances[2:]), before=before)
+    assert FURTHER & update.node_commands.keys() == {"etcd-2-backup-first"}
+
+
+def test_preview_says_that_the_backups_of_a_removed_voter_go_with_it():
+    assert [*timers.changes(record_of(state()), cluster(2, backup=Backup()))] == [
+        "backups on the disks of etcd-3 are no longer available for a restore"
+    ]
 
 
 def test_preview_announces_the_first_backup():

@@ -77,9 +77,10 @@ def test_rm_former_data_deletes_the_former_data_except_on_lost_machines() -> Non
     assert "--number 2" in recording.command("etcd-1-restore-clean").script
 
 
-def test_only_the_first_voter_takes_a_backup_before_a_change() -> None:
+def test_only_the_first_voter_backs_up_to_all_targets_before_a_change() -> None:
     recording = recorded(cluster_with_restore(None, lost=(1,)), before=state_before())
-    (first,) = (name for name in recording.node_commands if name.endswith("-backup-first"))
+    names = (name for name in recording.node_commands if name.endswith("-backup-first"))
+    (first,) = (name for name in names if "--local" not in recording.command(name).script)
     assert first == "etcd-2-backup-first"
     for later in ("binary", "tls"):
         assert first in recording.command(f"etcd-2-{later}").depends_on

@@ -63,3 +63,10 @@ def test_a_finding_contains_the_error_of_the_last_backup() -> None:
     backup = dataclasses.replace(FRESH, taken=0, error="the bucket is gone")
     (finding,) = backup_findings([backup], NOW, "etcd")
     assert finding.message == "the newest backup in target s3 is missing: the bucket is gone"
+
+
+def test_a_backup_is_not_called_missing_while_a_voter_was_not_seen():
+    backups = [dataclasses.replace(FRESH, taken=taken) for taken in (0, NOW - DAY)]
+    none, old = backup_findings(backups, NOW, "etcd", unseen=["etcd-1"])
+    assert none.message.startswith("the newest backup in target s3 is unknown;")
+    assert "old (those of etcd-1 are unknown);" in old.message

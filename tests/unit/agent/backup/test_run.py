@@ -23,8 +23,8 @@ from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.runtime.frame import Run
-from etcd_component.agent.runtime.options import BackupOptions
-from etcd_component.agent.system import host, process
+from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
+from etcd_component.agent.system import host, mounts, process
 from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
@@ -371,8 +371,8 @@ def test_error_of_the_disk_is_recorded(member: Member, monkeypatch: pytest.Monke
 # ---- backups before a change
 
 
-def before_change(member: Member, restored: int = 0) -> None:
-    options = BackupOptions(restored=restored)
+def before_change(member: Member, restored: int = 0, *, local: bool = False) -> None:
+    options = BackupFirstOptions(restored=restored, local=local)
     backup.before_change(Run(NODE, "backup-first", NODE.commands["backup-first"], options, Waits()))
 
 
@@ -516,7 +516,7 @@ def test_backup_succeeds_even_if_pruning_fails(
 
     member.stores["one"].contents[ABANDONED_FILE] = b""
     monkeypatch.setattr(MemoryStore, "remove", raising(StoreError("the key may not delete")))
-    options = BackupOptions()
+    options = BackupFirstOptions()
     # A version change continues, because the new backup was stored.
     backup.before_change(Run(NODE, "backup-first", NODE.commands["backup-first"], options, Waits()))
     assert len(member.stores["one"].listing.backups) == 1
@@ -734,3 +734,55 @@ def test_unreadable_settings_are_reported_and_raise_an_alert(member):
     assert "cannot be read" in next(report.lines(paths, NOW))
     report.add_metrics(exposition, paths)
     assert 'target="unknown"} 0' in exposition.text
+
+
+# ---- a backup on a further voter
+
+
+def test_a_further_voter_stores_on_its_own_disks_only(member, tmp_path, monkeypatch):
+    member.stores["directory"] = DirectoryStore(tmp_path / "local")
+    own = {"kind": "directory", "directory": str(tmp_path / "local")}
+    member.configure(targets={"local": own, "one": {"kind": "one"}})
+    before_change(member, local=True)
+    assert (member.record.targets["local"].count, member.stores["one"].contents) == (1, {})
+    monkeypatch.setattr(disks, "is_remote", lambda _: True)
+    before_change(member, local=True)
+    assert member.snapshots == 1
+
+
+@pytest.mark.parametrize("reason", ["does not serve", "a backup needs", "not mounted"])
+def test_a_further_voter_that_cannot_back_up_only_warns(member, local, monkeypatch, capsys, reason):
+    local(3)
+    faults = {
+        "does not serve": (member, "serves", False),
+        "a backup needs": (host, "free_mib", lambda _: 0),
+        "not mounted": (mounts, "require", raising(Refusal("not mounted"))),
+    }
+    monkeypatch.setattr(*faults[reason])
+    before_change(member, local=True)
+    assert reason in capsys.readouterr().out.partition("warning: etcd-1: the update goes on")[2]
+    assert member.snapshots == 0
+
+
+def test_a_missing_disk_refuses_only_the_required_backup(joined):
+    joined.lose_disk(joined.paths.snapshots)
+    joined.refuses("backup-first", "not mounted")
+    joined.changes_nothing("backup-first --local")
+
+
+def test_a_requested_backup_that_exists_once_is_warned_of(member, local, tmp_path, capsys):
+    def warns(take):
+        member.now += HOUR
+        take()
+        return "on this machine only" in capsys.readouterr().out
+
+    local(3)
+    assert warns(lambda: member.run(scheduled=False))
+    assert not warns(member.run)
+    assert not warns(lambda: before_change(member))
+    targets = {"local": {"kind": "directory", "directory": str(tmp_path / "local")}}
+    member.configure(targets=targets, voters=1)
+    assert warns(lambda: before_change(member))
+    member.stores["far"] = MemoryStore()
+    member.configure(targets={**targets, "far": {"kind": "far"}}, voters=1)
+    assert not warns(lambda: before_change(member))

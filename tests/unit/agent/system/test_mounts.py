@@ -204,7 +204,7 @@ def test_no_path_beside_the_frame_uses_the_disk_below(instance, execute, monkeyp
     data, store = str(instance.data), DirectoryStore(instance.data)
     for attempt in (
         store.files,
-        store.clean_up,
+        lambda: store.clean_up(bool),
         lambda: store.put("a", instance.paths.claim),
         lambda: store.get("a", instance.paths.etc / "a"),
         lambda: store.remove("a"),

@@ -1,0 +1,41 @@
+"""`--local`: a further backup on this voter's own disk, which outlasts the first voter's machine.
+
+Nodes have no logins for each other, so each one takes its own snapshot.
+"""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.runtime import disks
+from etcd_component.shared.io.output import warn
+
+if TYPE_CHECKING:
+    from etcd_component.shared.protocol.backup_settings import BackupSettings
+
+
+def narrowed(settings: BackupSettings) -> BackupSettings:
+    """The settings with only those targets that are lost together with this machine."""
+    local = (name for name, path in settings.directories.items() if not disks.is_remote(Path(path)))
+    return replace(settings, targets={name: settings.targets[name] for name in local})
+
+
+def await_new_name() -> None:
+    """Wait for the next second, so that the backup is named and sorted after the first one."""
+    time.sleep(1 - time.time() % 1)
+
+
+def warn_if_single(name: str, settings: BackupSettings) -> None:
+    """Warn about a backup that no other voter takes, unless a target is on another machine."""
+    if narrowed(settings) != settings:
+        return
+    fix = (
+        "`etcd-cluster backup` also keeps one on a second voter"
+        if settings.voters > 1
+        else Text("give {etcd_backup} a target elsewhere")
+    )
+    warn(Text("{name}: this backup will exist on this machine only; {fix}", name=name, fix=fix))
