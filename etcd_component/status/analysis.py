@@ -10,7 +10,7 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.backups import backup_findings, newest_backups
+from etcd_component.status.backups import backup_findings, newest_backups, unseen_voters
 from etcd_component.status.cause_findings import cause_findings
 from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.defrag import defrag_findings
@@ -55,7 +55,7 @@ def analyze(observation: Observation) -> Report:
         cluster_findings(observation, rows, has_quorum=has_quorum),
         with_mounts(rows, with_disks(rows, chain(cause_findings(rows), of_members))),
         unrecorded_findings(observation, rows),
-        backup_findings(backups, observation.time, cluster.name, serving),
+        backup_findings(backups, observation.time, cluster.name, serving, unseen_voters(rows)),
         future_findings(observation.inspected, observation.time, cluster.name, serving),
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),

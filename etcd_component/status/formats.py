@@ -17,6 +17,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
 from etcd_component.status import defrag, fix, fix_text, split_findings, zones
+from etcd_component.status.backups import unseen_voters
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Report, Row
@@ -61,16 +62,23 @@ def as_text(
     return "\n".join(paragraphs)
 
 
+def _backup_lines(report: Report, width: int) -> Iterator[str]:
+    unseen = unseen_voters(report.rows)
+    none = "unknown" if unseen else "none"
+    for backup in report.backups:
+        taken, verified = (utc(time) if time else none for time in (backup.taken, backup.verified))
+        parts = f"newest backup in {backup.target}: {taken},", f"newest verified one: {verified}"
+        line = " ".join(parts)
+        yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
+    if report.backups and unseen:
+        yield from textwrap.wrap(f"backups of {', '.join(unseen)}: unknown", width)
+
+
 def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {verdict(report)}"
     yield from textwrap.wrap(_summary(report), width, subsequent_indent="  ")
     yield from zones.lines(report)
-    for backup in report.backups:
-        times = (backup.taken, backup.verified)
-        taken, verified = (utc(time) if time else "none" for time in times)
-        parts = f"newest backup in {backup.target}: {taken},", f"newest verified one: {verified}"
-        line = " ".join(parts)
-        yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
+    yield from _backup_lines(report, width)
     if newest := defrag.newest(report.rows):
         name, timer = newest
         last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
@@ -248,6 +256,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
                 "taken": _iso(backup.taken),
                 "verified": _iso(backup.verified),
                 "error": backup.error,
+                "unknown": unseen_voters(report.rows),
             }
             for backup in report.backups
         ],

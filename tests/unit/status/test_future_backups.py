@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import Action
 from etcd_component.shared.backups.backup_names import BackupName, listing
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.protocol.facts import BackupFacts
-from etcd_component.status import desired
+from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.future_backups import future_findings
 from tests.unit.recording import cluster
@@ -86,3 +86,16 @@ def test_a_date_in_the_future_does_not_hide_old_backups(observation, date):
 def test_unreadable_settings_are_not_taken_for_none(observation):
     (finding,) = analyze(with_facts(observation, 1, has_unreadable_backup_settings=True)).findings
     assert finding.key == "backup-settings"
+
+
+def test_backups_of_a_machine_that_was_not_inspected_are_unknown(observation):
+    def shown(**silent):
+        backups = (replace(TARGET, taken=0),)
+        facts = {name: replace(each, backups=backups) for name, each in observation.facts.items()}
+        report = analyze(replace(observation, facts=facts | silent))
+        return formats.as_text([report], width=100, colour=False)
+
+    assert "far: none, newest verified one: none\n\n" in shown()
+    text = shown(**{"etcd-1": "Connection timed out"})
+    assert "far: unknown, newest verified one: unknown\nbackups of etcd-1: unknown" in text
+    assert "is missing" not in text
