@@ -1,14 +1,12 @@
 """Logins by certificate with other releases, on an existing cluster, and after a lost state."""
 
-import re
 
 import pytest
-import yaml
 
-from dev.driver.stack import CHECKOUT
 from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
+from tests.live.documented_edits import edits_for_certificate_logins
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,
@@ -31,11 +29,7 @@ pytestmark = [pytest.mark.feature("cert-logins"), pytest.mark.slow]
 
 # ruff: noqa: F811 - imported fixtures are arguments
 
-PAGE = (CHECKOUT / "docs/clients/certificate-logins.md").read_text()
-EDITS = [
-    yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
-    for cell in re.findall(r"^\| \d \| (.*?) \|", PAGE, re.MULTILINE)
-]
+EDITS = edits_for_certificate_logins()
 
 
 @pytest.mark.parametrize("version", VERSIONS[1:])
