@@ -4,7 +4,13 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-COMMITS: Final = {"0.1": "14f4cd0", "0.2": "3084fbe", "0.3": "5bddb329", "0.4": "158b729b"}
+COMMITS: Final = {
+    "0.1": "14f4cd0",
+    "0.2": "3084fbe",
+    "0.3": "5bddb329",
+    "0.4": "158b729b",
+    "0.5": "859cf32f",
+}
 """The commit of each release."""
 
 _CHECKOUT: Final = Path(__file__).parents[1]

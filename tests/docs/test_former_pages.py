@@ -8,7 +8,7 @@ import pytest
 
 from dev.released import COMMITS
 from etcd_component.manual import former_pages, topics
-from etcd_component.manual.pages import ROOT, Page
+from etcd_component.manual.pages import ROOT, Page, by_path
 
 RELEASES = [*COMMITS.values(), "49c3dde0"]
 """With the last commit that had the pages in one folder."""
@@ -30,8 +30,9 @@ def opens(link):
     return (ROOT / path).exists() and (not anchor or Page(path).excerpt(anchor))
 
 
-def test_the_table_has_the_released_links_and_their_pages():
-    released = {link for commit in RELEASES for link in links(commit) if "alerts.md" not in link}
+def test_the_table_has_the_released_links_of_pages_that_have_moved():
+    named = {link for commit in RELEASES for link in links(commit)}
+    released = {link for link in named if link.partition("#")[0] not in by_path()}
     pages = {link.partition("#")[0] for link in released}
     assert released | pages <= {f"docs/{link}" for link in former_pages.LINKS}
 

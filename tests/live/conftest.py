@@ -29,7 +29,7 @@ LONG = (
     *("members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),
-    *("release_0_1", "release_0_4", "versions", "disk"),
+    *("release_0_1", "release_0_4", "release_0_5", "versions", "disk"),
     *("options", "adopt_without_passwords", "installed", "drill", "alerts", "cloud"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),
     *("defrag", "declared", "two_clusters", "departures", "first_run", "login", "up"),
