@@ -1,6 +1,6 @@
 """Users and roles as a member's database has them, for a reader without a login.
 
-The messages are those of etcd's `api/authpb/auth.proto`. Password hashes are not returned.
+The messages are those of etcd's `api/authpb/auth.proto`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from etcd_component.shared.restore import database_file, protobuf
 if TYPE_CHECKING:
     from pathlib import Path
 
-_NAME, _ROLES, _PERMISSIONS = 1, 3, 2
+_NAME, _HASH, _ROLES, _PERMISSIONS = 1, 2, 3, 2
 _ACCESS, _KEY, _END = 1, 2, 3
 _ACCESSES = {0: "read", 1: "write", 2: "readwrite"}
 
@@ -22,6 +22,14 @@ def users(database: Path) -> dict[str, tuple[str, ...]]:
     """The roles of each user. Raises Damaged, OSError."""
     return {
         _name(user): tuple(map(_text, _all(user, _ROLES)))
+        for user in database_file.values(database, b"authUsers")
+    }
+
+
+def password_hashes(database: Path) -> dict[str, bytes]:
+    """By user; empty for one without a password. Raises Damaged, OSError."""
+    return {
+        _name(user): _bytes(protobuf.leading_fields(user).get(_HASH, b""))
         for user in database_file.values(database, b"authUsers")
     }
 

@@ -10,7 +10,7 @@ import contextlib
 import re
 import struct
 from itertools import islice
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from etcd_component.agent.runtime import markers
 from etcd_component.shared.io import files
@@ -30,6 +30,7 @@ _IDS = (1, 2)
 """The field numbers of the IDs of the member and of its cluster."""
 _SNAPSHOT_INDEX = 1
 _TERM = 2
+_REQUEST = 4
 _INDEX = 3
 """The field number of an entry's index, and of the commit index in a state."""
 _HEAD = 64
@@ -94,6 +95,23 @@ def log(data: Path) -> Log:
     return Log(last, committed, tuple(terms))
 
 
+def entries_after(member: Path, index: int) -> Iterator[tuple[int, bytes]]:
+    """Index and request of the later entries in a `member` directory, the last one first."""
+    for piece in sorted((member / "wal").glob("*.wal"), reverse=True):
+        with contextlib.suppress(OSError), piece.open("rb") as stream:
+            for start, length in reversed([*_frames(stream)]):
+                stream.seek(start)
+                record = stream.read(length)
+                kind, numbers = _record(record)
+                if kind != _ENTRY or _INDEX not in numbers:
+                    continue
+                if numbers[_INDEX] <= index:
+                    return
+                entry = protobuf.leading_fields(protobuf.leading_fields(record)[_DATA])
+                if isinstance(entry.get(_REQUEST), bytes):
+                    yield numbers[_INDEX], entry[_REQUEST]
+
+
 def is_blank(data: Path) -> bool:
     """Whether etcd created the WAL, but ended before it saved its first raft state.
 
@@ -146,18 +164,24 @@ def _records(member: Path) -> Iterator[tuple[int, dict[int, int]]]:
     if piece is None:
         return
     with contextlib.suppress(OSError), piece.open("rb") as stream:
-        size = stream.seek(0, 2)
-        at = 0
-        while at + 8 <= size:
-            stream.seek(at)
-            (head,) = struct.unpack("<Q", stream.read(8))
-            length = head & _LENGTH_BITS
-            padding = (head >> 56) & 0x7 if head >> 63 else 0
-            # Preallocated space is zero; a record beyond the end of the file is incomplete.
-            if length == 0 or at + 8 + length > size:
-                return
+        for _, length in _frames(stream):
             yield _record(stream.read(min(length, _HEAD)))
-            at += 8 + length + padding
+
+
+def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:
+    """Offset and length of each complete record. The stream is at that offset each time."""
+    size = stream.seek(0, 2)
+    at = 0
+    while at + 8 <= size:
+        stream.seek(at)
+        (head,) = struct.unpack("<Q", stream.read(8))
+        length = head & _LENGTH_BITS
+        padding = (head >> 56) & 0x7 if head >> 63 else 0
+        # Preallocated space is zero; a record beyond the end of the file is incomplete.
+        if length == 0 or at + 8 + length > size:
+            return
+        yield at + 8, length
+        at += 8 + length + padding
 
 
 def _record(record: bytes) -> tuple[int, dict[int, int]]:

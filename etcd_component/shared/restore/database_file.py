@@ -16,7 +16,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.restore import protobuf
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 _PAGE = struct.Struct("<8xHH4x")
@@ -38,6 +38,8 @@ _MAX_KEY, _KEY_HEAD = 64, 1024
 _SECTOR, _DIGEST = 512, 32
 _CHUNK = 1 << 20
 _COPY_ATTEMPTS = 5
+_VALUE = 5
+"""The field number of the value in a revision."""
 
 
 class Damaged(Exception):
@@ -111,6 +113,15 @@ def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
         yield from _Reader(stream).revisions()
 
 
+def keys(file: Path, is_wanted: Callable[[bytes], bool]) -> dict[bytes, bytes]:
+    """The wanted keys that exist at the last revision, with their values.
+
+    If the member writes meanwhile, they may be incomplete. Raises Damaged, OSError.
+    """
+    with file.open("rb") as stream:
+        return _Reader(stream).keys(is_wanted)
+
+
 def copy_as_snapshot(file: Path, snapshot: Path) -> None:
     """Copy a member's `db` file, and add the checksum. Raises Damaged, OSError.
 
@@ -175,6 +186,21 @@ class _Reader:
             _, key = next(protobuf.iter_fields(self._bytes(offset, min(size, _KEY_HEAD))), (0, 0))
             if isinstance(key, bytes):
                 yield key, size, revision[17:] == b"t"
+
+    def keys(self, is_wanted: Callable[[bytes], bool]) -> dict[bytes, bytes]:
+        bucket = self._buckets(self._meta()[0]).get(b"key")
+        found, seen = {}, set()
+        for revision, offset, size in self._bucket(bucket) if bucket else ():
+            # The key is the first field. This loop runs for every revision while a cluster is down.
+            record = self._bytes(offset, size)
+            length, start = protobuf.decode_varint(record, 1)
+            key = record[start : start + length]
+            if key not in seen and is_wanted(key):
+                seen.add(key)
+                value = protobuf.leading_fields(record).get(_VALUE, b"")
+                if revision[17:] != b"t" and isinstance(value, bytes):
+                    found[key] = value
+        return found
 
     def _buckets(self, root: int) -> dict[bytes, int]:
         return {name: offset for name, offset, _ in self._entries(root * self._page_size, set())}
