@@ -2,6 +2,7 @@
 
     python -m dev.checksums PATH|URL...
 
+The files are fetched and read by the code of `etcd-cluster checksums`.
 A newer release of the default line also becomes the default of `etcd_version` for new clusters.
 """
 
@@ -10,8 +11,8 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
-from urllib.request import urlopen
 
+from etcd_component.cli.checksums import read
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import releases
@@ -20,15 +21,7 @@ from etcd_component.model.errors import InvalidValue
 TABLE = Path(__file__).parents[1] / "etcd_component/data/checksums.json"
 
 
-def read(source: str) -> str:
-    """The text of a SHA256SUMS file. Raises OSError if it cannot be read."""
-    if source.startswith(("https://", "http://")):
-        with urlopen(source, timeout=30) as response:  # noqa: S310 - the scheme is checked
-            return str(response.read().decode())
-    return Path(source).read_text(encoding="utf-8")
-
-
-def merged(table: Mapping[str, Any], text: str) -> dict[str, Any]:
+def merged(table: Mapping[str, Any], listed: releases.Checksums) -> dict[str, Any]:
     """The table with the releases of a SHA256SUMS file, newest first.
 
     Raises InvalidValue if the file has no checksum of a supported release and architecture, or
@@ -37,7 +30,7 @@ def merged(table: Mapping[str, Any], text: str) -> dict[str, Any]:
     """
     known = {version.removeprefix("v"): sums for version, sums in table["checksums"].items()}
     second_hand = dict(table["second_hand"])
-    for version, sums in releases.with_sums({}, text).items():
+    for version, sums in listed.items():
         if older(minors.NEWEST.name, minor_of(version)):
             raise InvalidValue(
                 f"etcd {minor_of(version)} is not supported yet",
@@ -76,9 +69,8 @@ def main(table: Path = TABLE) -> int:
     for source in sources:
         try:
             after = merged(after, read(source))
-        except (InvalidValue, OSError, UnicodeDecodeError) as error:
-            reason = f"{error.problem}; {error.fix}" if isinstance(error, InvalidValue) else error
-            print(f"{source}: {reason}. No changes were made.", file=sys.stderr)
+        except InvalidValue as error:
+            print(f"{source}: {error.problem}; {error.fix}. No changes were made.", file=sys.stderr)
             return 1
     had = before["checksums"].keys() - (before["second_hand"].keys() - after["second_hand"].keys())
     added = [version for version in after["checksums"] if version not in had]

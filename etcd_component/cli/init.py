@@ -11,11 +11,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
 from etcd_component.cli import preflight, terminal
 from etcd_component.cli.setup import dialog, environment, passphrase, state, trust
 from etcd_component.cli.setup.files import Blueprint
 from etcd_component.cli.stack import AGENT, Stack, checked
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -85,7 +88,20 @@ def _checked(given: Blueprint) -> Blueprint:
         given,
         ssh_user=given.ssh_user and checked("--ssh-user", KEYS["sshUser"], given.ssh_user),
         ssh_key=str(_absolute(given.ssh_key)) if given.ssh_key and given.ssh_key != AGENT else None,
+        mirror=None if given.mirror is None else _archive_url(given.mirror, typed=given.typed),
     )
+
+
+def _archive_url(mirror: str, *, typed: bool) -> str:
+    """A URL that names no archive is taken for a folder with the layout of etcd's releases."""
+    try:
+        url: str = checked("--mirror", KEYS["archiveUrl"], mirror)
+    except ReportedError as error:
+        # There is no state yet from which `main` could tell the terms.
+        terms = Terms.ARGUMENTS if typed else Terms.INVENTORY
+        raise ReportedError(render(str(error), terms)) from None
+    names_archive = re.search(r"[{?]|\.t?gz$", url)
+    return url if names_archive else f"{url.rstrip('/')}/{releases.ARCHIVE_PATH}"
 
 
 def _resembles_node(name: str, nodes: Sequence[str]) -> bool:
@@ -128,28 +144,32 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
             backend.check_passphrase(stack, Path(blueprint.stack_file))
         backend.select_stack(stack, create=is_new)
         terminal.show(f"{'Created' if is_new else 'Selected'} the stack {stack}.")
-        _check_nodes(inside, answers.host_keys)
+        is_checked = _check_nodes(inside, answers.host_keys)
     if provides:
         dialog.explain(
             "`pulumi` asks for the passphrase, but `etcd-cluster` needs it in a file that only you"
             " can read. In each new shell, this gives it to both:",
             f"export {passphrase.FILE_VARIABLE}={shlex.quote(str(file or 'FILE'))}",
         )
-    heading = "The project is ready. This shows a preview, and asks before it applies it:"
+    condition = "ready" if is_checked else "set up, but not fully checked"
+    heading = f"The project is {condition}. This shows a preview, and asks before it applies it:"
     dialog.explain(heading, *enter, *_proxy_exception(), "pulumi up")
 
 
-def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> None:
+def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
+    """Whether all checks could be made. Raises ReportedError if one fails."""
     flags: dict[str, Any] = {}
     if blueprint.is_typed:
         if not blueprint.nodes:
             dialog.explain("No machine was checked: for a typed program, name them with --node.")
-            return
+            return False
         flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
-    trust.establish(*Stack(blueprint.stack, **flags).declared_logins(), fingerprints)
+    stack = Stack(blueprint.stack, **flags)
+    trust.establish(*stack.declared_logins(), fingerprints)
     dialog.explain("Checking the machines ...")
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")
+    return True
 
 
 def _proxy_exception() -> list[str]:

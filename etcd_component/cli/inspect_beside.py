@@ -10,6 +10,7 @@ from typing import Any
 
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory.values import rbac
+from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.adoption.adoption import endpoint, obstacles
 from etcd_component.shared.adoption.adoption_ways import is_move
@@ -79,6 +80,7 @@ def propose(
             "etcd_port": port,
             "etcd_peer_port": port + 1,
             "etcd_data": f"{parent}/etcd-{name}",
+            "etcd_version": releases.recommended(),
             "etcd_safeguard": True,
             "etcd_defrag": True,
         }

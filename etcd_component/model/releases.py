@@ -9,7 +9,7 @@ from typing import Any
 
 from etcd_component.advice import clients
 from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.advice.text import Text, either, parameter
+from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import (
     defragments_unsafely,
@@ -23,10 +23,10 @@ from etcd_component.model.errors import InvalidValue
 ARCHITECTURES = ("amd64", "arm64")
 """Supported architectures, with the names of etcd's archives."""
 
-OFFICIAL_ARCHIVE = (
-    "https://github.com/etcd-io/etcd/releases/download/"
-    "v{version}/etcd-v{version}-linux-{arch}.tar.gz"
-)
+ARCHIVE_PATH = "v{version}/etcd-v{version}-linux-{arch}.tar.gz"
+"""The path of an archive below the folder of all releases."""
+
+OFFICIAL_ARCHIVE = f"https://github.com/etcd-io/etcd/releases/download/{ARCHIVE_PATH}"
 """URL of the official archives; a template like `Settings.archive_url`."""
 
 Checksums = Mapping[str, Mapping[str, str]]
@@ -121,6 +121,13 @@ def newest(minor: str, checksums: Checksums | None = None) -> str | None:
     )
 
 
+def recommended() -> str:
+    """The release that new projects name. An inventory that names none does not get it."""
+    version = newest(minors.RECOMMENDED.name)
+    assert version is not None
+    return version
+
+
 def checksums_url(version: str) -> str:
     """Address of the SHA256SUMS file that etcd publishes with a release."""
     return f"https://github.com/etcd-io/etcd/releases/download/v{version}/SHA256SUMS"
@@ -128,18 +135,15 @@ def checksums_url(version: str) -> str:
 
 def how_to_add(version: str) -> Remedy:
     """What to do about a release whose checksums are unknown."""
-    return by_hand(Action.OTHER, either("add the line ", "add ") + checksums_to_set(version))
+    return by_hand(Action.OTHER, "set " + checksums_to_set(version))
 
 
 def checksums_to_set(version: str) -> str:
-    """The parameter for the checksums of a release, and where to find their values."""
-    checksums = parameter("etcd_archive_sha256", {"amd64": "SHA256", "arm64": "SHA256"})
+    """The parameter for the checksums of a release, and the command that prints it."""
     return Text(
-        "`{checksums}` with the checksums of etcd-v{version}-linux-amd64.tar.gz and"
-        " -arm64.tar.gz from {url}",
-        checksums=checksums,
+        "{etcd_archive_sha256} as `etcd-cluster checksums {version}{flag}` prints it",
         version=version,
-        url=checksums_url(version),
+        flag=either("", " --typed"),
     )
 
 

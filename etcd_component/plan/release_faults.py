@@ -125,12 +125,22 @@ def _how_to_install(settings: Settings, version: str) -> str:
         return pin + " once the nodes' repositories have that release"
     if settings.install == "preinstalled":
         return f"install etcd {version} on the nodes, and " + pin
-    pin += " and " + releases.checksums_to_set(version)
+    pin += " and " + releases.checksums_to_set(version) + _without_checksums(settings)
     if settings.install == "upload":
         return Text("provide the archive for {etcd_archive_file}, and {pin}", pin=pin)
     if settings.archive_url != releases.OFFICIAL_ARCHIVE:
         return Text("provide the archive at {etcd_archive_url}, and {pin}", pin=pin)
     return pin
+
+
+def _without_checksums(settings: Settings) -> str:
+    """The recommended release as an alternative, if one update can reach it."""
+    if versions.older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
+        return ""
+    return Text(
+        ', or else {etcd_version:"{version}"} without {etcd_archive_sha256}',
+        version=releases.recommended(),
+    )
 
 
 def _some(users: list[str]) -> str:

@@ -1,5 +1,6 @@
 name: etcd-yaml
 description: An etcd cluster from a Pulumi YAML program
+requiredPulumiVersion: ">=3.219.0"
 runtime: yaml
 
 packages:
@@ -16,6 +17,7 @@ resources:
       nodes:  # Production needs three.
         - seq: 1
           address: ${address}
+      version: 3.7.3
       clients:
         pg-main:
           kind: patroni

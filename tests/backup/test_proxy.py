@@ -6,16 +6,20 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.agent.system import download
-from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.waits import Waits
+from etcd_component.cli import checksums
+from etcd_component.model import Instance
 from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.mirror import Address, DownloadFailed
 from etcd_component.shared.io.proxy import Proxy
 from tests.backup.test_s3 import bucket, opened, source
 from tests.cloud import Role, serving
 from tests.loopback import only_loopback
 from tests.ports import free_port
 from tests.proxy import LOGIN, PASSWORD, running
+from tests.unit.recording import node
 
 __all__ = ["bucket", "only_loopback", "source"]
 
@@ -129,3 +133,21 @@ def test_a_proxy_that_is_down_is_not_bypassed(s3_server, tls_server, tmp_path):
             opened(server, "any", proxy=url).files()
         with pytest.raises(DownloadFailed, match=message):
             fetched(server.url, Proxy(url), tmp_path)
+
+
+def test_checksums_come_through_the_tunnel_of_https_proxy(tmp_path, monkeypatch):
+    authority, server = Authority(), Instance("mirror", 1, node("127.0.0.1"))
+    (tmp_path / "ca.pem").write_text(authority.pem)
+    (tmp_path / "server.pem").write_text("".join(authority.issue_member(server)))
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "server.pem")
+    line = f"{'a' * 64}  etcd-v3.6.99-linux-amd64.tar.gz".encode()
+    with (
+        serving(lambda *_: (200, {}, line), tls=tls) as url,
+        running(tmp_path, urlsplit(url).port) as proxy,
+    ):
+        monkeypatch.setenv("https_proxy", proxy.url.replace("//", f"//{LOGIN}@"))
+        monkeypatch.setenv("no_proxy", "")
+        assert checksums.read(url) == {"3.6.99": {"amd64": "a" * 64}}
+        assert proxy.requests == [f"CONNECT {urlsplit(url).netloc}"]

@@ -18,8 +18,8 @@ from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, host, process
-from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.shared.io import files
+from etcd_component.shared.io.mirror import Address, DownloadFailed, first_bytes
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.io.proxy import LOGIN_NAME, Proxy
 from etcd_component.shared.machine.paths import SOFTWARE, VERSIONS
@@ -41,6 +41,7 @@ _AGAIN = Remedy(
     up=UP,
     repair=Edit("etcd_repair", Change.RAISE),
 )
+_GZIP_MAGIC = b"\x1f\x8b"
 _PIECE = 1 << 20
 _INSTALLATION = 150 << 20
 """Bytes of an archive and of its programs."""
@@ -50,8 +51,7 @@ def install(run: Run[BinaryOptions]) -> None:
     """Install the requested version, unless it is already installed. Raises Refusal."""
     options = run.options
     release = VERSIONS / options.version
-    # A symbolic link points to programs that etcd-node did not install.
-    if not release.is_symlink() and reported_version(release / "bin/etcd") == options.version:
+    if _is_installed(options.version):
         say(f"etcd {options.version} is already installed")
         _forget_upload(options)
         return
@@ -70,7 +70,7 @@ def install(run: Run[BinaryOptions]) -> None:
         if disks.members_on(work):
             outcome = "; nothing was installed"
             disks.require_space(f"etcd {options.version}", work, _INSTALLATION, outcome)
-        actual = _take(run, work / "etcd.tar.gz", architecture)
+        actual = _take(run, work / "etcd.tar.gz")
         if actual != expected:
             refuse(
                 f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
@@ -89,6 +89,22 @@ def install(run: Run[BinaryOptions]) -> None:
     process.run("restorecon", "-R", str(SOFTWARE))
     say(f"etcd {options.version} is installed in {release}")
     _forget_upload(options)
+
+
+def try_download(run: Run[BinaryOptions]) -> None:
+    """Command `archive-check`: begin the download that `install` would make. Raises Refusal."""
+    if _is_installed(run.options.version):
+        return
+    with _fetching(run.options, run.stdin) as address:
+        # A login page or the listing of a directory also comes with the status 200.
+        if first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall) != _GZIP_MAGIC:
+            raise DownloadFailed("the answer is not a .tar.gz archive")
+
+
+def _is_installed(version: str) -> bool:
+    release = VERSIONS / version
+    # A symbolic link points to programs that etcd-node did not install.
+    return not release.is_symlink() and reported_version(release / "bin/etcd") == version
 
 
 @contextlib.contextmanager
@@ -151,18 +167,28 @@ def clear(release: Path) -> list[str]:
 # ---- the archive
 
 
-def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
+def _take(run: Run[BinaryOptions], into: Path) -> str:
     """Download the archive, or copy the uploaded one. Returns its SHA-256. Raises Refusal."""
     options = run.options
     if options.method == "upload":
         return _take_upload(options.archive, into)
-    url = options.url.replace("{version}", options.version).replace("{arch}", architecture)
+    others = Credentials(run.stdin).others if options.proxy else []
+    logins = {each["name"]: each["password"] for each in others}
+    with _fetching(options, logins.get(LOGIN_NAME, "")) as address:
+        return download.fetch(address, into, run.waits)
+
+
+@contextlib.contextmanager
+def _fetching(options: BinaryOptions, proxy_login: str) -> Iterator[Address]:
+    """The address of this machine's archive. A failed download becomes a Refusal with advice."""
+    url = options.url.replace("{version}", options.version).replace("{arch}", host.architecture())
+    proxy = Proxy(options.proxy, proxy_login, tuple(options.no_proxy)) if options.proxy else None
     shown: str = Text("{etcd_archive_url}")
     try:
-        address = Address.parse(url, _proxy(run))
+        address = Address.parse(url, proxy)
         shown = address.shown
         doing(Text("fetching {shown}", shown=shown))
-        return download.fetch(address, into, run.waits)
+        yield address
     except DownloadFailed as error:
         refuse(
             Text(
@@ -175,13 +201,6 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
                 hosts_note=_GITHUB_HOSTS if url.startswith("https://github.com/") else "",
             )
         )
-
-
-def _proxy(run: Run[BinaryOptions]) -> Proxy | None:
-    if not run.options.proxy:
-        return None
-    logins = {each["name"]: each["password"] for each in Credentials(run.stdin).others}
-    return Proxy(run.options.proxy, logins.get(LOGIN_NAME, ""), tuple(run.options.no_proxy))
 
 
 def _take_upload(archive: str, into: Path) -> str:

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
-from etcd_component.agent.system import mirror
-from etcd_component.agent.system.mirror import DownloadFailed, Passing
+from etcd_component.shared.io import mirror
+from etcd_component.shared.io.mirror import DownloadFailed, Passing
 from etcd_component.shared.io.output import say
 from etcd_component.shared.io.proxy import ProxyError
 
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from io import FileIO
 
-    from etcd_component.agent.system.mirror import Address
     from etcd_component.agent.system.waits import Waits
+    from etcd_component.shared.io.mirror import Address
 
 LARGEST = 200 << 20
 """The largest accepted file in bytes; an etcd archive has 25 MB."""

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from os.path import lexists
 from pathlib import Path
@@ -12,7 +12,7 @@ import yaml
 
 from etcd_component.cli import installation, terminal
 from etcd_component.cli.stack import inventory_of
-from etcd_component.model import tested_versions
+from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
@@ -26,6 +26,7 @@ runtime:
   options:
     virtualenv: venv
 stackConfigDir: stacks
+requiredPulumiVersion: ">={engine}"
 """
 _FROM_INVENTORY = '''\
 """The etcd clusters of the stack's inventory."""
@@ -48,7 +49,10 @@ from etcd_component import EtcdCluster, EtcdClusterArgs, NodeArgs, SshArgs
 nodes = [
 {nodes}]
 ssh = SshArgs({ssh})
-args = EtcdClusterArgs(nodes=nodes, ssh=ssh, safeguard=True, defrag=True, backup=True)
+args = EtcdClusterArgs(
+    nodes=nodes,
+    ssh=ssh,
+{parameters})
 cluster = EtcdCluster("etcd", args)
 pulumi.export("endpoints", cluster.endpoints)
 '''
@@ -64,6 +68,8 @@ class Blueprint:
     ssh_user: str | None
     ssh_key: str | None
     """An absolute path."""
+    mirror: str | None
+    """A template for the URL of etcd's archive."""
     typed: bool
     source: str | None
 
@@ -96,14 +102,21 @@ class Blueprint:
     def write(self) -> None:
         """Write all files, or none if one of them exists."""
         nodes, user, key = self.nodes or _EXAMPLES, self.ssh_user, self.ssh_key
-        inventory = inventory_of(nodes, etcd_safeguard=True, etcd_defrag=True, etcd_backup=True)
+        parameters = {
+            "version": releases.recommended(),
+            **({"archive_url": self.mirror} if self.mirror else {}),
+            **dict.fromkeys(("safeguard", "defrag", "backup"), True),
+        }
+        inventory = inventory_of(nodes, **{f"etcd_{each}": parameters[each] for each in parameters})
         name = re.sub(r"[^\w.-]+", "-", self.folder.resolve().name, flags=re.ASCII) or "etcd"
         config = {"etcd:inventory": inventory, "etcd:sshUser": user, "etcd:sshPrivateKeyFile": key}
         config = {setting: value for setting, value in config.items() if value and not self.typed}
         settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
         files = {
-            "Pulumi.yaml": _PROJECT.format(name=json.dumps(name)),
-            "__main__.py": _typed(nodes, user, key) if self.typed else _FROM_INVENTORY,
+            "Pulumi.yaml": _PROJECT.format(
+                name=json.dumps(name), engine=tested_versions.OLDEST_ENGINE
+            ),
+            "__main__.py": _typed(nodes, user, key, parameters) if self.typed else _FROM_INVENTORY,
             "requirements.txt": _requirements(self.source or installation.source()),
             self.stack_file: re.sub(r":\n +(\w+_seq: \d+)", r": { \1 }", settings),
         }
@@ -121,6 +134,7 @@ class Blueprint:
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
             ("--ssh-user", self.file_of_nodes, self.ssh_user),
             ("--ssh-key", self.file_of_nodes, self.ssh_key),
+            ("--mirror", self.file_of_nodes, self.mirror),
             ("--typed", "__main__.py", "EtcdCluster" if self.typed else None),
             ("--source", "requirements.txt", self.source and _url(self.source)),
         ]
@@ -141,11 +155,17 @@ class Blueprint:
             return ""
 
 
-def _typed(nodes: Sequence[str], user: str | None, key: str | None) -> str:
+def _typed(
+    nodes: Sequence[str], user: str | None, key: str | None, parameters: Mapping[str, object]
+) -> str:
     ssh = {"user": user, "private_key_file": key}
     lines = (f'    NodeArgs(seq={seq}, address="{node}"),\n' for seq, node in enumerate(nodes, 1))
     values = (f"{name}={json.dumps(value)}" for name, value in ssh.items() if value)
-    return _TYPED.format(nodes="".join(lines), ssh=", ".join(values))
+    arguments = (
+        f"    {name}={json.dumps(value) if isinstance(value, str) else value},\n"
+        for name, value in parameters.items()
+    )
+    return _TYPED.format(nodes="".join(lines), ssh=", ".join(values), parameters="".join(arguments))
 
 
 def _requirements(source: str) -> str:

@@ -4,8 +4,10 @@ from importlib import metadata
 from pathlib import Path
 
 import pytest
+import yaml
 
 from etcd_component.cli import installation
+from etcd_component.model import releases, tested_versions
 from tests.unit.cli.stacks import run
 
 
@@ -29,7 +31,16 @@ def test_nothing_is_written_if_one_file_is_in_the_way(tmp_path, name):
 
 @pytest.mark.parametrize(
     "flags",
-    ['--node a"b', "--node a --node a", "--stack ../x", "--ssh-user a:b", "--source gone.whl"],
+    [
+        '--node a"b',
+        "--node a --node a",
+        "--stack ../x",
+        "--ssh-user a:b",
+        "--source gone.whl",
+        "--mirror ftp://a.invalid",
+        "--mirror https://me:pw@a.invalid",
+        "--mirror https://a.invalid/{os}",
+    ],
 )
 def test_a_bad_flag_is_named(tmp_path, capsys, flags):
     assert run("init", tmp_path, *flags.split())[0] == 1
@@ -56,3 +67,25 @@ def test_a_copy_of_unknown_origin_needs_a_source(tmp_path, monkeypatch):
     monkeypatch.setattr(installation, "source", str)
     assert run("init", tmp_path)[0] == 1
     assert run("init", tmp_path, "--source", "git+https://git.example.com/etcd")[0] == 0
+
+
+def test_a_project_names_its_etcd_and_the_oldest_engine(tmp_path):
+    assert run("init", tmp_path)[0] == 0
+    stack = (tmp_path / "stacks/Pulumi.prod.yaml").read_text()
+    assert f"etcd_version: {releases.recommended()}\n" in stack
+    project = yaml.safe_load((tmp_path / "Pulumi.yaml").read_text())
+    assert project["requiredPulumiVersion"] == f">={tested_versions.OLDEST_ENGINE}"
+
+
+@pytest.mark.parametrize(
+    ("given", "written"),
+    [
+        ("/etcd/", "/etcd/v{version}/etcd-v{version}-linux-{arch}.tar.gz"),
+        ("/{version}/{arch}", "/{version}/{arch}"),
+        ("/etcd.tgz", "/etcd.tgz"),
+    ],
+)
+def test_a_mirror_is_a_folder_or_the_url_of_the_archive(tmp_path, given, written):
+    assert run("init", tmp_path, "--mirror", f"https://a.invalid{given}")[0] == 0
+    stack = (tmp_path / "stacks/Pulumi.prod.yaml").read_text()
+    assert f"etcd_archive_url: https://a.invalid{written}\n" in stack

@@ -4,18 +4,15 @@ from __future__ import annotations
 
 import http.server
 import json
-import re
 import threading
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
 import pytest
-import yaml
 
 from dev import checksums
 from etcd_component.etcd_api import minors
-from etcd_component.model.errors import ConfigurationError
 from tests.unit.unsupported import NEXT_RELEASE
 
 SUMS = {"amd64": "a" * 64, "arm64": "b" * 64}
@@ -128,15 +125,3 @@ def test_without_a_file_the_download_url_is_printed(
     assert "https://github.com/etcd-io/etcd/releases/download/vVERSION/SHA256SUMS" in (
         capsys.readouterr().err
     )
-
-
-def test_the_error_for_an_unknown_release_has_the_line_to_add(
-    errors: Callable[..., tuple[ConfigurationError, ...]],
-) -> None:
-    vars_ = {"etcd_version": "3.6.999"}
-    inventory = {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}, "vars": vars_}}
-    (error,) = errors(inventory)
-    assert "https://github.com/etcd-io/etcd/releases/download/v3.6.999/SHA256SUMS" in error.fix
-    (line,) = re.findall("`(.*?)`", error.fix)
-    checksum = yaml.safe_load(line.replace("SHA256", "a" * 64))
-    assert not errors({"etcd": inventory["etcd"] | {"vars": vars_ | checksum}})

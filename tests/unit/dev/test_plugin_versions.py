@@ -22,6 +22,13 @@ def test_the_tested_versions_are_those_of_the_tests() -> None:
     assert f"engine_version=v{tested_versions.ENGINE}\n" in (ROOT / "dev/engine/get").read_text()
 
 
+def test_every_project_requires_the_oldest_supported_engine() -> None:
+    oldest = tested_versions.OLDEST_ENGINE
+    assert f"oldest_official=v{oldest} " in (ROOT / "dev/engine/get").read_text()
+    for file in (ROOT / "Pulumi.yaml", *ROOT.glob("examples/*/Pulumi.yaml")):
+        assert f'requiredPulumiVersion: ">={oldest}"' in file.read_text(), file
+
+
 @pytest.mark.parametrize("name", ["command", "tls"])
 @pytest.mark.parametrize(
     ("file", "pattern"),

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from etcd_component.inventory import Configuration, load, stack_config
+from etcd_component.model import releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 
 INVENTORY = {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}}}
@@ -97,7 +98,8 @@ def test_the_example_stack_file_has_the_default_values(load_stack: Load) -> None
         host: {"etcd_seq": line["etcd_seq"]} for host, line in configured["etcd"]["hosts"].items()
     }
     example = load_stack({**STACK, "inventory": configured})
-    default = load_stack({**STACK, "inventory": {"etcd": {"hosts": hosts}}})
+    etcd = {"hosts": hosts, "vars": {"etcd_version": releases.recommended()}}
+    default = load_stack({**STACK, "inventory": {"etcd": etcd}})
     assert (example.clusters, example.warnings) == (default.clusters, default.warnings)
 
 

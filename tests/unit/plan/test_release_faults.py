@@ -3,7 +3,6 @@
 import re
 
 import pytest
-import yaml
 
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
@@ -38,10 +37,13 @@ def test_the_advised_lines_end_the_warning(site, last, fixed):
     site.up(etcd_version=last, etcd_archive_sha256="a" * 64, **client())
     text = warning(site, last, etcd_archive_sha256="a" * 64, **client())
     assert f"etcd {last} {READS} that sort after its own, which concerns app." in text
-    assert releases.checksums_url(fixed) in text
+    assert f"`etcd-cluster checksums {fixed}`" in text
     assert advised_version(text) == fixed
-    checksums = yaml.safe_load(re.search("`(.*?)`", text)[1].replace("SHA256", "b" * 64))
-    assert warning(site, fixed, **checksums, **client()) == ""
+    assert warning(site, fixed, etcd_archive_sha256="b" * 64, **client()) == ""
+    alternatives = re.findall(r'or else etcd_version: "(.*?)" without', text)
+    assert alternatives == ([] if last.startswith("3.5") else [releases.recommended()])
+    for version in alternatives:
+        assert warning(site, version, **client()) == ""
 
 
 @pytest.mark.parametrize(

@@ -24,10 +24,11 @@ import pytest
 from cryptography import x509
 
 from dev.authority import Authority
-from etcd_component.agent.system import download, mirror
+from etcd_component.agent.system import download
 from etcd_component.agent.system.download import FLOOR, Watch, fetch
-from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.io import mirror
+from etcd_component.shared.io.mirror import Address, DownloadFailed
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:

@@ -87,6 +87,18 @@ def opened(address: Address, connect: float, answer: float) -> http.client.HTTPR
     return response
 
 
+def first_bytes(address: Address, count: int, seconds: float) -> bytes:
+    """Up to `count` bytes of a file, in one attempt with this timeout. Raises DownloadFailed."""
+    try:
+        with opened(address, seconds, seconds) as response:
+            content = response.read(count)
+            if len(content) < count and response.length:
+                raise DownloadFailed("the transfer was interrupted")
+            return content
+    except (OSError, http.client.HTTPException, ValueError, ProxyError) as error:
+        raise DownloadFailed(reason(error)) from None
+
+
 class _Http(urllib.request.HTTPSHandler):
     """Connections that use the request's timeout to connect, and `answer` for each read."""
 

@@ -1,0 +1,25 @@
+"""The README and the examples name a release of etcd without a known vulnerability."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from etcd_component.etcd_api import versions
+from etcd_component.model import releases
+
+ROOT = Path(__file__).parents[2]
+PAGES = ("README.md", "plugin/README.md", "docs/programs/own-program.md")
+
+
+def test_the_recommended_release_keeps_users_to_their_keys():
+    assert not versions.reads_beyond_permission(releases.recommended())
+    assert releases.advice(releases.recommended()) is None
+
+
+@pytest.mark.parametrize(
+    "pattern", [*PAGES, *sorted(f"examples/{each.name}/*" for each in ROOT.glob("examples/*/"))]
+)
+def test_an_example_names_it(pattern):
+    text = "".join(file.read_text() for file in ROOT.glob(pattern) if file.is_file())
+    assert {*re.findall(r'version(?:: |=)"?(3\.\d\.\d+)', text)} == {releases.recommended()}
