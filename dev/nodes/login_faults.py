@@ -1,6 +1,7 @@
 """Faults of the SSH login on a node, each for the length of a `with` block."""
 
 import contextlib
+import re
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
 
@@ -42,6 +43,34 @@ def printing_start_file(
         f"if [ -s {file} ]; then sed -i '1i {command}' {file}; else echo '{command}' >{file}; fi"
     )
     return changed(lab, number, insert, f"sed -i 1d {file}; [ -s {file} ] || rm {file}")
+
+
+def new_host_keys(lab: Lab, number: int) -> AbstractContextManager[None]:
+    """The node's sshd has new Ed25519 and ECDSA keys."""
+    keys, kept = "/etc/ssh/ssh_host_e*", "/etc/ssh/former"
+    return changed(
+        lab,
+        number,
+        f"mkdir {kept}; mv {keys} {kept}; ssh-keygen -A; {_RELOAD}",
+        f"mv {kept}/* /etc/ssh; rmdir {kept}; {_RELOAD}",
+    )
+
+
+def sudo_rules(lab: Lab, number: int, rules: str) -> AbstractContextManager[None]:
+    """The user admin has only these lines in sudoers. Edits within the block are undone too."""
+    return changed(
+        lab,
+        number,
+        f"cp -p /etc/sudoers /etc/sudoers.d/admin /root; echo '{rules}' >/etc/sudoers.d/admin",
+        "mv /root/sudoers /etc; mv /root/admin /etc/sudoers.d",
+    )
+
+
+def follow_sudo_advice(lab: Lab, number: int, message: str) -> None:
+    """Add the lines that a message names to the end of sudoers, with `visudo`."""
+    lines = dict.fromkeys(re.findall(r"the\s+line\s+`([^`]+)`", message))
+    text = "".join(" ".join(line.split()) + "\n" for line in lines)
+    shell(lab, number, "EDITOR='tee -a' visudo -f /etc/sudoers", stdin=text)
 
 
 def close_home(lab: Lab, number: int, user: str) -> None:

@@ -56,7 +56,7 @@ COMMANDS: Final = {
         "print the private key with which `age` decrypts the backups"),
     "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key",
         "defragment one member after another, and disarm the alarm NOSPACE"),
-    "relogin": ("relogin.run", f"stack {_SETTINGS}",
+    "relogin": ("relogin.run", f"stack {_SETTINGS} --host-key",
         "write the current SSH logins into the state, for later removals and checks"),
     "migrate": ("migrate.run", "stack --new-outputs",
         "save a state of release 0.1 and convert it; connects to no machine"),

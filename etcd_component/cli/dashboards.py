@@ -20,7 +20,7 @@ from urllib.request import getproxies
 from etcd_component.cli import terminal, vmui
 from etcd_component.cli.vmui_files import vmui_files
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import Login, client
+from etcd_component.ssh import Login, client, failures
 from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 
@@ -122,6 +122,9 @@ def _await_answer(
 def login_problem(log: str, monitor: Monitor, stack: str) -> str:
     """Why `ssh` ended, from its log, and how to fix it."""
     lines = [line.strip() for line in log.splitlines() if line.strip()] or ["ssh ended"]
+    failed = failures.of_login(monitor.login, log)
+    if failed and failed.kind is failures.Kind.HOST_KEY:
+        return failed
     relogin = f"run: etcd-cluster relogin {stack}"
     for pattern, fix in {
         "Permission denied|Too many authentication failures": (
@@ -129,10 +132,6 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
         ),
         "Could not resolve hostname": (
             f"correct its address in the stack file or your DNS, then {relogin}"
-        ),
-        "Host key verification failed": (
-            "the machine has another host key than at the last update; if that is right, correct"
-            f" known_hosts and {relogin}"
         ),
     }.items():
         if line := next((line for line in lines if re.search(pattern, line)), ""):

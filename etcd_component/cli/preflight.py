@@ -24,6 +24,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import HEADING
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import nodes
 
@@ -114,7 +115,11 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     _, separator, findings = complaint.partition(f"{HEADING}\n")
     if separator:
         return False, f"preflight failed:\n{findings.rstrip()}{warnings}"
-    reason = render(nodes.failure_reason(status, complaint, printed), cluster.terms)
+    reason = nodes.failure_reason(login, status, complaint, printed)
+    if status and isinstance(reason, Failure) and reason.remedy:
+        fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
+        return False, render(fault, cluster.terms)
+    reason = render(reason, cluster.terms)
     if status == 0:
         first = printed.strip().partition("\n")[0][:100]
         reason = f"unexpected output from the node: `{first}`"

@@ -28,6 +28,10 @@ class Login:
     """False if the program gives the private key or the bastion, and may replace them."""
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
     """The same with other private keys, until the machine has accepted one."""
+    known_in: tuple[str, ...] = field(default=(), compare=False)
+    """The known_hosts files that have `host_key`, if it was looked up."""
+    known_as: str = field(default="", compare=False)
+    """The machine's name in those files."""
 
     @property
     def lacks_host_key(self) -> bool:

@@ -10,7 +10,6 @@ from etcd_component.plan import absent, preferred_leaders, requests
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
@@ -71,11 +70,11 @@ def _has_its_disks(instance: Instance) -> bool:
 
 
 def _is_up(instance: Instance) -> bool:
+    """Whether a step could run on its machine."""
     try:
-        status, _, _ = client.run_once(instance.node.login, "true", b"", nodes.SECONDS)
+        return not nodes.login_failure(instance.node.login)
     except InspectionError:
         return False
-    return status != client.UNREACHABLE
 
 
 def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:

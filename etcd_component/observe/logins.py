@@ -10,28 +10,26 @@ from dataclasses import replace
 from subprocess import TimeoutExpired
 from typing import Final
 
-from etcd_component.ssh import Login, client, offer
+from etcd_component.ssh import Login, client, failures, offer
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Kind
 from etcd_component.status import nodes
 
 SECONDS = 9
 """Limit of one attempt."""
 _TICKS: Final = 100
 """Per second, in the files of /proc."""
-_DENIED: Final = "Permission denied"
-"""OpenSSH's words when a server accepts none of the keys."""
 
 
 def problem(login: Login) -> str:
-    """Why a login fails; empty if it works, or if that cannot be found out here."""
+    """Why a login or its sudo fails; empty if it works, or if that cannot be found out here."""
     try:
-        status, _, complaint = client.run_once(login, "true", b"", SECONDS)
+        return nodes.login_failure(login, SECONDS)
     except InspectionError as error:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)
         # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
         return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
-    return nodes.failure_reason(status, complaint) if status == client.UNREACHABLE else ""
 
 
 def went_away(login: Login, since: float) -> bool:
@@ -39,11 +37,11 @@ def went_away(login: Login, since: float) -> bool:
     try:
         status, output, log = client.run_once(login, "cat /proc/uptime /proc/1/stat", b"", SECONDS)
     except InspectionError as error:
-        return isinstance(error.__context__, TimeoutExpired)
+        return isinstance(error.__context__, TimeoutExpired) and not failures.kind_of(str(error))
     # A container has the uptime of its host. With `hidepid`, its init process is not shown.
     if times := re.match(r"(\d+\.\d+) .*\n(?:.*\) (?:\S+ ){19}(\d+))?", output):
         return float(times[1]) - int(times[2] or 0) / _TICKS < time.monotonic() - since
-    return status == client.UNREACHABLE and _DENIED not in log
+    return status == client.UNREACHABLE and not failures.of_login(login, log)
 
 
 def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> list[Login]:
@@ -73,6 +71,12 @@ def successor(recorded: Login, today: Iterable[Login], state: Collection[Login])
 
 
 def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> str:
-    """Why a recorded login fails although its machine is up; empty otherwise."""
+    """Why a recorded login fails although its machine is up; empty otherwise.
+
+    It is a `Failure` if that has the cure, and a plain text if the state needs another login.
+    """
     reason = problem(recorded)
-    return reason if _DENIED in reason or (reason and successor(recorded, today, state)) else ""
+    kind = failures.kind_of(reason)
+    if kind is Kind.DENIED or (reason and successor(recorded, today, state)):
+        return reason.problem if isinstance(reason, failures.Failure) else reason
+    return reason if kind in {Kind.HOST_KEY, Kind.SUDO} else ""

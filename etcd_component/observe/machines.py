@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, aside
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
@@ -18,7 +18,7 @@ from etcd_component.plan import replaced_machines, restore
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths
-from etcd_component.ssh import Login, probe
+from etcd_component.ssh import Login, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.records.cluster import ClusterRecord
@@ -27,6 +27,8 @@ from etcd_component.state.records.stack import StackRecord
 _PAUSE_SECONDS = 2.0
 _PAUSE_AFTER_DENIAL = 6.0
 """sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
+RUNS_CLOUD_INIT = "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"
+"""The arguments of `test` for a machine that cloud-init is still setting up."""
 _CLOUD_INIT, _NO_CLAIM, _NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-here"
 """What the script of `_ask` prints for each of its tests that is true."""
 
@@ -92,7 +94,7 @@ def ask(
 
 def _ask(directory: Path, machine: Machine) -> Answer:
     # cloud-init may still install Python, or mount the data disk.
-    tests = {_CLOUD_INIT: "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"}
+    tests = {_CLOUD_INIT: RUNS_CLOUD_INIT}
     if instance := machine.instance:
         tests[_NO_CLAIM] = f"! -e {Paths(instance.cluster).claim}"
         tests[_NO_DATA] = f"! -e {shlex.quote(instance.data_dir)}/member"
@@ -129,14 +131,19 @@ def judge(
             found.errors += filter(None, [moves.refusal(record, instance, answer)])
         elif answer.mismatch and not machine.is_new:
             if instance and answer.mismatch is login:
-                gone[machine.name] = answer.problem
+                gone[machine.name] = Text(
+                    "{problem} (if only its key is new, {cure})",
+                    problem=answer.problem,
+                    cure=aside(answer.remedy),
+                )
             else:
                 found.errors.append(_unusable(machine, answer))
         elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
             if is_preview:
                 found.warn(
                     Text(
-                        "{name} is not ready yet ({problem})",
+                        "{name} is not ready yet ({problem}){cure}",
+                        cure=answer.remedy and "; if that lasts, " + answer.remedy,
                         name=machine.name,
                         problem=answer.problem,
                     )
@@ -186,7 +193,7 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
     outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
     return [
         f"first use of {new.host} port {new.port}: its host key is {new.host_key.split()[0]}"
-        f" {probe.fingerprint(new.host_key)}; {outcome}"
+        f" {key_format.fingerprint(new.host_key)}; {outcome}"
         for old, new in ((before, after), (before.bastion, after.bastion))
         if old and new and new.host_key and not old.host_key
     ]
@@ -194,18 +201,12 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
 
 def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
     seconds = machine.node.login.boot_seconds
-    fix = by_hand(
+    fix = answer.remedy or by_hand(
         Action.LOOK,
         Text(
             "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
         ),
     )
-    if answer.mismatch:
-        fix = by_hand(
-            Action.DECIDE,
-            "if that machine was reinstalled, compare the fingerprint on its console, and replace"
-            " its host key in known_hosts, or where the program gives it",
-        )
     if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
         fix += Text(
             "; {etcd_rejoin:{number}} drops a key pinned on first use",

@@ -47,6 +47,8 @@ def refusal(
     elif answer.problem:
         reason = Text("no SSH login ({problem})", problem=answer.problem)
         fix = by_hand(Action.LOOK, Text("check the address, and {ansible_host} if it is set"))
+        if answer.remedy:
+            fix += "; if that is right, " + answer.remedy
     elif names_instance(record, instance.cluster, instance.name, owner):
         return None
     elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:

@@ -2,16 +2,15 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
-from etcd_component.advice.remedy import UP, Command, Remedy
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.failures import RELOGIN, kind_of
 from etcd_component.state.records.stack import StackRecord
-
-RELOGIN = Command("etcd-cluster relogin")
 
 
 def refusal(
@@ -47,12 +46,14 @@ def _refusal(
         return ""
     reasons = for_each(lambda login: logins.outdated(login, today, previous.logins), deleted)
     lines = [
-        f"  {join_words(sorted(names))} on {login.user}@{login.host}, port {login.port}: {reason}"
+        f"  {join_words(sorted(names))} on {login.user}@{login.host}, port {login.port}: " + reason
         for (login, names), reason in zip(deleted.items(), reasons, strict=True)
         if reason
     ]
     if not lines:
         return ""
+    if all(kind_of(reason) for reason in reasons if reason):
+        return join("\n", ["These deletions would fail, so nothing is deleted:", *lines])
     flags = either("", " with --ssh-user or --ssh-key")
     return Text(
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"

@@ -91,8 +91,8 @@ def warnings(cluster: Cluster) -> Iterator[str]:
         return
     yield Text(
         "cluster {cluster}: this update leaves out {names}, because a higher {etcd_quota} or the"
-        " removal of a client must not wait for a machine that cannot be reached or lacks a disk."
-        " {fix}",
+        " removal of a client must not wait for a machine without a working login or disk;"
+        " `etcd-cluster status` shows the cause. {fix}",
         cluster=cluster.name,
         names=join_words(names),
         fix=Remedy(

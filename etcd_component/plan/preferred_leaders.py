@@ -29,9 +29,9 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     """What the update does not do for the machines that are down."""
     if missed := [each.name for each in cluster.instances if each.keeps_preference]:
         yield Text(
-            "cluster {cluster}: {names} cannot be reached, and will not learn which voters to"
+            "cluster {cluster}: without a working login, {names} will not learn which voters to"
             " prefer as leader. {fix}",
             cluster=cluster.name,
             names=join_words(missed),
-            fix=Remedy("Run {up} when a machine is back", up=UP),
+            fix=Remedy("Run {up} when the login works again", up=UP),
         )

@@ -35,7 +35,9 @@ def warnings(
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if findings:
         if all(finding.key == "not-inspected" for finding in findings):
-            verdict = "was not fully checked for drift (`etcd-cluster status` waits longer)"
+            verdict = "was not fully checked for drift"
+            if not any(row.ssh_failure for row in report.rows):
+                verdict += " (`etcd-cluster status` waits longer)"
         elif report.sides or any(finding.trouble for finding in findings):
             verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
         else:

@@ -159,6 +159,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             (model,) = review.configuration.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         self._is_retained = bool(opts.retain_on_delete)
+        self._run.has_prerequisites |= bool(opts.depends_on)
         if model is None:
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))

@@ -6,6 +6,7 @@ changes, the connection included; see `steering`.
 """
 
 from collections.abc import Container, Sequence
+from functools import partial
 from typing import Any
 
 import pulumi
@@ -108,6 +109,8 @@ class Machine:
         scripts = deferred or scripts
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
         ignored = opts.ignore_changes or []
+        will_run = partial(self.steering.will_run, name, scripts, stdin, ignored)
+        run.current().will_run.setdefault(self.login, []).append(will_run)
         if other := self.steering.login_and_scripts(
             name, scripts, stdin, ignored, may_keep=keep_login
         ):

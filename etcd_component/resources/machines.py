@@ -1,14 +1,16 @@
-"""Machines that the program makes too: which resources they are, and waiting for their boot."""
+"""The machines of an update: which resources they are, their boot, and their logins."""
 
+import asyncio
 import hashlib
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
 import pulumi
 
+from etcd_component.advice.text import Text, join
 from etcd_component.inventory import Configuration
-from etcd_component.observe import machines, moves
+from etcd_component.observe import machines, moves, refused_logins
 from etcd_component.resources import display, sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run
@@ -56,6 +58,40 @@ def reached(
     nodes = {each.name: replace(each.node, login=answer.login) for each, answer in answers.items()}
     is_booting = is_preview and any(each.delay(answer) for each, answer in answers.items())
     return machines.with_nodes(configuration, nodes), not is_booting
+
+
+async def check_logins(configuration: Configuration, run: Run, words: Callable[[str], str]) -> None:
+    """Warn, or raise RunError, if steps would fail at a changed host key or at sudo.
+
+    Only the registered steps show which machines an update connects to, so call it after them.
+    """
+    names = [
+        name
+        for name, node in configuration.nodes.items()
+        if await _any_runs(run.will_run.get(node.login, ()))
+    ]
+    line = run.invoked.line
+    needs_all = line.is_whole_update and not line.is_on("continue-on-error")
+    found = await asyncio.to_thread(
+        refused_logins.check,
+        configuration,
+        run.previous,
+        names,
+        may_refuse=needs_all and not run.has_prerequisites,
+    )
+    for warning in found.warnings:
+        display.warn(words(warning))
+    if found.errors:
+        sdk.show_errors_once()
+        errors = (Text("{error}", error=error) for error in found.errors)
+        raise display.run_error(words(join("\n", errors)))
+
+
+async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
+    for will_run in steps:
+        if await will_run().future():
+            return True
+    return False
 
 
 def with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:

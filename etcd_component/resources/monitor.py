@@ -70,6 +70,7 @@ class Monitor(pulumi.ComponentResource):
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._is_retained = bool(opts.retain_on_delete)
+        run.current().has_prerequisites |= bool(opts.depends_on)
         self._sources: list[pulumi.Resource] = []
         self._pending: asyncio.Future[Configuration] | None = None
         clusters = [cluster.registered for cluster in args.clusters]
@@ -102,6 +103,7 @@ class Monitor(pulumi.ComponentResource):
         )
         review.summarise_monitor(models)
         self._install(name, cast("Model", review.configuration.monitor), clusters)
+        review.check_logins(self.urn)
         return configuration
 
     def _install(self, name: str, model: Model, clusters: Sequence[ClusterResources]) -> None:

@@ -94,9 +94,8 @@ def silent(cluster: Cluster) -> dict[str, str]:
         answers = list(pool.map(_answers_its_node, (instance for instance, _ in suspects)))
     return {
         instance.name: Text(
-            "{name} does not answer at {endpoint} ({problem}): its machine is off, etcd does not"
-            " run there, or its data is lost. `etcd-cluster status` shows which, and what to do;"
-            " {new_address}",
+            "{name} does not answer at {endpoint} ({problem}). `etcd-cluster status` shows why, and"
+            " what to do; {new_address}",
             name=instance.name,
             endpoint=instance.endpoint,
             problem=_described(error),

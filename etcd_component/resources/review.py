@@ -40,7 +40,7 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import planned
 from etcd_component.preview.drift_warnings import warnings
-from etcd_component.resources import display, node_warnings, run, sdk
+from etcd_component.resources import display, machines, node_warnings, run, sdk
 from etcd_component.resources.observation import Observed, observe
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -144,6 +144,15 @@ class UpdateReview:
             finished.apply(self._warn_of_retained)
         if self._may_connect:
             finished.apply(self._refuse_outdated_logins)
+        self.check_logins(finished)
+
+    def check_logins(self, registered: pulumi.Output[Any]) -> None:
+        """In a preview, try the logins of the steps that will run, once those are `registered`."""
+        if self._may_connect and pulumi.runtime.is_dry_run():
+            registered.apply(self._check_logins)
+
+    async def _check_logins(self, _: object) -> Any:
+        await machines.check_logins(self.configuration, self._run, self._words)
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""

@@ -16,7 +16,7 @@ from types import FrameType
 
 import pulumi
 
-from etcd_component.model import Cluster
+from etcd_component.model import Cluster, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.resources import display, failed_steps, sdk, sdk_check
@@ -40,6 +40,10 @@ class Run:
     """Their models by name, to check those of different calls against each other."""
     commands: set[str] = field(default_factory=set)
     """The names of the remote Commands that were registered."""
+    will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
+    """For each Command of a login, a function that says whether the update runs it."""
+    has_prerequisites: bool = False
+    """Whether a cluster or the monitor waits for other resources, which may set up its logins."""
     finished: list[pulumi.Resource] = field(default_factory=list)
     """The last resource of each cluster."""
     failed: list[str] = field(default_factory=list)

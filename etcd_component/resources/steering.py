@@ -146,6 +146,16 @@ class Steering:
             return _keeps(before, scripts, stdin, ignored, self.logging(name))
         return pulumi.Output.from_input(False)
 
+    def will_run(
+        self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
+    ) -> pulumi.Output[bool]:
+        """Whether the update connects to the machine to create or update this Command."""
+        if not self.has_command(name):
+            return pulumi.Output.from_input(scripts.create is not None)
+        if "*" in ignored or (scripts.create is None and scripts.update is None):
+            return pulumi.Output.from_input(False)
+        return self.is_unchanged(name, scripts, stdin, ignored).apply(lambda stays: not stays)
+
     def login_and_scripts(
         self,
         name: str,

@@ -19,6 +19,7 @@ from typing import Any, BinaryIO
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 
 UNREACHABLE = 255
@@ -72,25 +73,30 @@ class SshClient:
         return replace(login, bastion=bastion)
 
 
-def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS) -> SshClient:
+def prepare(
+    login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS, key_type: str = ""
+) -> SshClient:
     """Write ssh's configuration, keys and known hosts to a new directory.
 
     The keys of an agent are offered first. `dial_seconds` is the time limit of a connection.
+    A first use prefers a host key of `key_type`.
     Raises InspectionError if `ssh` or the agent is missing.
     """
     if shutil.which("ssh") is None:
-        raise InspectionError("`ssh` is not installed on this machine")
+        raise InspectionError(failure("`ssh` is not installed on this machine"))
     hops = {_NODE: login, _BASTION: login.bastion}
     hosts = {alias: [hop, *hop.alternatives] for alias, hop in hops.items() if hop}
     needs_agent = any(host_login.agent for logins in hosts.values() for host_login in logins)
     if needs_agent and not os.environ.get("SSH_AUTH_SOCK"):
-        raise InspectionError("the login needs an SSH agent, but no agent runs here")
+        raise InspectionError(NO_AGENT)
     try:
         directory.mkdir(mode=0o700)
     except FileNotFoundError:  # The directory above it was removed with all keys in it.
         raise InspectionError("this run has ended") from None
     text = f"ConnectTimeout {dial_seconds}\n"
-    text += "".join(_host_section(alias, logins, directory) for alias, logins in hosts.items())
+    text += "".join(
+        _host_section(alias, logins, directory, key_type) for alias, logins in hosts.items()
+    )
     if login.bastion:
         text += f"Host {_NODE}\n  ProxyJump {_BASTION}\n"
     _write(directory / "config", text)
@@ -98,10 +104,10 @@ def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS)
 
 
 @contextlib.contextmanager
-def prepared(login: Login, parent: Path | None = None, **limits: int) -> Iterator[SshClient]:
+def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterator[SshClient]:
     """As `prepare`, in a temporary directory that only its owner can read."""
     with tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent) as name:
-        yield prepare(login, Path(name, "ssh"), **limits)
+        yield prepare(login, Path(name, "ssh"), **options)
 
 
 def run_once(
@@ -117,7 +123,7 @@ def key_file(directory: Path, number: int = 0, alias: str = _NODE) -> Path:
     return directory / (f"{alias}-{number}.key" if number else f"{alias}.key")
 
 
-def _host_section(alias: str, logins: Sequence[Login], directory: Path) -> str:
+def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type: str) -> str:
     """The section of a host in ssh's configuration. Writes its keys and known hosts."""
     login = logins[0]
     known_hosts = directory / f"{alias}.known"
@@ -139,7 +145,9 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path) -> str:
     if login.host_key:
         _write(known_hosts, f"{alias} {login.host_key}\n")
     elif login.first_use:
-        options["HostKeyAlgorithms"] = ",".join(HOST_KEY_TYPES)
+        options["HostKeyAlgorithms"] = ",".join(
+            sorted(HOST_KEY_TYPES, key=lambda each: each != key_type)
+        )
     if not any(login.agent for login in logins):
         options |= {"IdentitiesOnly": "yes", "IdentityAgent": "none"}
     lines = [f"{key} {value}" for key, value in options.items()]
@@ -255,8 +263,9 @@ def session(
         end(process)
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
-            cause = _STALLED if _STARTED.encode() in stdout else ""
-            raise InspectionError(f"ssh timed out after {seconds:g} s{cause}") from None
+            late = f"ssh timed out after {seconds:g} s"
+            has_answered = _STARTED.encode() in stdout
+            raise InspectionError(failure(late + _STALLED) if has_answered else late) from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
     if refusal := _OTHER_USER.search(output):
         return Session(UNREACHABLE, "", f"{log}{refusal[0]}\n")

@@ -92,6 +92,25 @@ def known_keys(host_config: HostConfig, file: Path) -> list[KnownKey]:
     return known
 
 
+def replace_keys(name: str, file: Path, key: str) -> None:
+    """Make `key` the only one of a host in a file. Raises LoginError.
+
+    `ssh-keygen` keeps the former file with the suffix `.old`.
+    """
+    file = file.resolve()  # `ssh-keygen` would replace a symbolic link.
+    lines = _find(name, file).splitlines()
+    if any(line.startswith("@revoked") and key in line for line in lines):
+        raise LoginError(f"{file} has revoked the new host key of {name}", "give it another one")
+    removed = tools.run("ssh-keygen", "-R", name, "-f", str(file))
+    if removed.returncode:
+        raise LoginError(
+            f"{file} cannot be changed ({' '.join(removed.stderr.split())})",
+            f"replace its entries for {name} by `{name} {key}`, and repeat this",
+        )
+    with file.open("a", encoding="utf-8") as stream:
+        stream.write(f"{name} {key}\n")
+
+
 def _find(name: str, file: Path) -> str:
     """What `ssh-keygen` finds for a name. It cannot read byte order marks or UTF-16."""
     try:

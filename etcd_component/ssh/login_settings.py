@@ -15,6 +15,8 @@ from etcd_component.ssh.errors import LoginError, collect_findings
 from etcd_component.ssh.keys import Key
 
 _T = TypeVar("_T")
+_Expected = tuple[str | None, Sequence[host_keys.KnownKey]]
+"""A host key, and the lines of known_hosts from which it was chosen."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,13 +106,14 @@ class LoginSettings:
         history = history or History()
         candidates, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
+        expected: _Expected = None, ()
         with collect_findings(findings):
             file = None if private_key else private_key_file or self.private_key_file
             candidates = self._keys(host_config, file, private_key or self.private_key)
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
-                host_key = host_key or self._host_key(host_config, bastion_config, history)
+                expected = self._host_key(host_key, host_config, bastion_config, history)
             if bastion_config:
                 hop = bastion_config, history.of_bastion(bastion_config)
                 bastion = self._once(hop, lambda: self._bastion_login(*hop))
@@ -118,7 +121,7 @@ class LoginSettings:
             first, *more = dict.fromkeys(findings)
             raise LoginError(*first, *more)
         login = self._login(
-            host_config, candidates, host_key, is_new=history.is_new, bastion=bastion
+            host_config, candidates, expected, is_new=history.is_new, bastion=bastion
         )
         use_sudo = self.sudo if sudo is None else sudo
         return replace(
@@ -194,8 +197,8 @@ class LoginSettings:
             own_key_file = self.bastion.private_key_file if self.bastion else None
             file, text = own_key_file or self.private_key_file, self.private_key
         candidates = self._keys(bastion, file, text)
-        host_key = self.bastion_host_key or self._host_key(bastion, None, history)
-        return self._login(bastion, candidates, host_key, is_new=history.is_new)
+        expected = self._host_key(self.bastion_host_key, bastion, None, history)
+        return self._login(bastion, candidates, expected, is_new=history.is_new)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
         """The configured key, else those that `ssh` would try."""
@@ -214,17 +217,21 @@ class LoginSettings:
         return look_up()
 
     def _host_key(
-        self, host_config: HostConfig, bastion: HostConfig | None, history: History
-    ) -> str | None:
-        if not self.check_host_keys:
-            return None
+        self,
+        given: str | None,
+        host_config: HostConfig,
+        bastion: HostConfig | None,
+        history: History,
+    ) -> _Expected:
+        if given or not self.check_host_keys:
+            return given or None, ()
         files = self._known_hosts(host_config)
         known = [key for file in files for key in host_keys.known_keys(host_config, file)]
         # With any line for the host, even an unusable one, this is not its first use.
         may_learn = self.trust_on_first_use and history.is_complete
         if not known and (may_learn or (history.has_moved and history.host_key)):
-            return history.host_key
-        return host_keys.select(host_config, known, files[0], bastion)
+            return history.host_key, ()
+        return host_keys.select(host_config, known, files[0], bastion), known
 
     def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""
@@ -237,12 +244,13 @@ class LoginSettings:
         self,
         host_config: HostConfig,
         candidates: Sequence[Key],
-        host_key: str | None,
+        expected: _Expected,
         *,
         is_new: bool,
         bastion: Login | None = None,
     ) -> Login:
         """The login with the key that the machine accepts. Tries them only if that is in doubt."""
+        host_key, known = expected
         first, *others = (
             Login(
                 host=host_config.host,
@@ -258,7 +266,9 @@ class LoginSettings:
             )
             for key in candidates
         )
-        login = replace(first, alternatives=tuple(others))
+        files = tuple(dict.fromkeys(str(key.file) for key in known if key.text == host_key))
+        name = host_keys.name_of(host_config) if files else ""
+        login = replace(first, alternatives=tuple(others), known_in=files, known_as=name)
         may_boot = is_new and self.boot_seconds
         if (others or candidates[0].certificate or candidates[0].if_refused) and not may_boot:
             return trial.accepted_login(login, candidates)

@@ -1,15 +1,15 @@
 """Logs in to a machine that may still boot, and learns its host key on first use."""
 
 import contextlib
-import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.model.login import Login
-from etcd_component.ssh import client, trial
+from etcd_component.ssh import client, failures, trial
 from etcd_component.ssh.config import DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.key_format import fingerprint
+from etcd_component.ssh.failures import Kind
 
 _SECONDS = 15
 
@@ -27,20 +27,27 @@ class Answer:
     """The machine or its bastion, if that has another host key than expected."""
     is_denied: bool = False
     """Whether the server has refused the login."""
+    remedy: Remedy = NO_REMEDY
+    """What cures the problem, if that is known."""
 
 
-def offered_key(host: HostConfig, bastion: Login | None) -> str:
+def offered_key(host: HostConfig, bastion: Login | None, key_type: str = "") -> str:
     """The host key of whatever answers, which is offered no key of ours. Raises InspectionError.
 
-    Unlike `ssh-keyscan`, this works through a bastion that gives no shell.
+    Unlike `ssh-keyscan`, this works through a bastion that gives no shell. It prefers a key
+    of `key_type`.
     """
     login = Login(host.host, host.port, host.user or DEFAULT_USER, bastion=bastion, first_use=True)
-    with client.prepared(login, dial_seconds=10) as ssh_client:
+    with client.prepared(login, dial_seconds=10, key_type=key_type) as ssh_client:
         _, _, log = client.run_command(ssh_client, "exit 0", b"", 2 * _SECONDS)
         with contextlib.suppress(FileNotFoundError):
             if key := ssh_client.with_host_keys(login).host_key:
                 return key
-    raise InspectionError(log.strip().partition("\n")[0][:300].rstrip(".\r") or "no answer")
+    raise InspectionError(
+        failures.of_login(login, log)
+        or log.strip().partition("\n")[0][:300].rstrip(".\r")
+        or "no answer"
+    )
 
 
 def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
@@ -69,18 +76,13 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
             return Answer(trial.settled(ssh_client.with_host_keys(login)), output)
     if advice := client.other_user(log):
         return Answer(login, problem=advice)
-    if "Host key verification failed" in log:
-        hop = login.bastion if login.bastion and " for bastion " in log else login
-        offered = re.search(r"SHA256:[\w+/]+", log)
-        problem = (
-            f"the host key of {hop.host} port {hop.port} has changed"
-            f" from {fingerprint(hop.host_key or '')}" + (f" to {offered[0]}" if offered else "")
-        )
-        return Answer(login, problem=problem, mismatch=hop)
+    explain = failures.of_login if status == client.UNREACHABLE else failures.of_sudo
+    if failed := explain(login, log):
+        hop = login.bastion if failed.at_bastion else login
+        mismatch = hop if failed.kind is Kind.HOST_KEY else None
+        is_denied = failed.kind is Kind.DENIED or not log.strip()
+        return Answer(login, "", failed.problem, mismatch, is_denied, failed.remedy)
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
     said = "; ".join([*filter(None, lines)][-2:])
-    if not said:
-        return Answer(login, problem="the login was denied, as with /run/nologin", is_denied=True)
-    problem = said[:300].rstrip(".")
-    return Answer(login, problem=problem, is_denied="denied" in said)
+    return Answer(login, problem=said[:300].rstrip(".") or f"the login ended with status {status}")

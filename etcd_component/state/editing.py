@@ -1,7 +1,7 @@
 """The edits of an exported state by which `etcd-cluster` lets a deletion reach or skip a node."""
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import filterfalse
 from typing import Any
 
@@ -56,6 +56,28 @@ def rewrite_logins(
             for properties in (inputs, resource.get("outputs") or {}):
                 _replace_login(properties, login)
     return commands, sorted(unknown)
+
+
+def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, int], str]) -> bool:
+    """Pin other host keys, by host and port, in all steps; return whether any has changed.
+
+    The secrets of the deployment must be plain text.
+    """
+
+    def pinned(hop: Login) -> Login:
+        key = hop.host_key and keys.get((hop.host, hop.port), hop.host_key)
+        return replace(hop, host_key=key, bastion=pinned(hop.bastion) if hop.bastion else None)
+
+    has_changed = False
+    for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
+        for properties in (resource.get("inputs") or {}, resource.get("outputs") or {}):
+            if not (resource["type"].startswith("command:remote:") and "connection" in properties):
+                continue
+            before = login_of(properties)
+            if (login := pinned(before)) != before:
+                connection = _connection(revealed(properties["connection"]), login)
+                properties["connection"], has_changed = as_secret(connection), True
+    return has_changed
 
 
 def _replace_login(properties: dict[str, Any], login: Login) -> None:

@@ -10,6 +10,7 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.failures import Failure
 from etcd_component.status.backups import backup_findings, newest_backups, unseen_voters
 from etcd_component.status.cause_findings import cause_findings
 from etcd_component.status.cluster_findings import cluster_findings
@@ -110,7 +111,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
 
     def row(name: str, member: DesiredMember | None, entry: ListedMember | None, url: str) -> Row:
         status = observation.members.get(url, ObservedMember())
-        facts = observation.inspected.get(name)
+        facts, answer = observation.inspected.get(name), observation.facts.get(name)
         # A member that is missing in the list has left the cluster.
         is_declared_voter = member is not None and not (member.learner or status.is_learner)
         observed = replace(
@@ -128,6 +129,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
             facts,
             None if sides else _lag(status, leader),
             is_unlisted=listed is not None and entry is None,
+            ssh_failure=answer if isinstance(answer, Failure) else None,
         )
 
     unmatched = list(listed or ())

@@ -10,6 +10,7 @@ from etcd_component.etcd_api.members import parse_members
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import failure
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
 _OPTIONAL = {
@@ -37,7 +38,7 @@ def document_in(output: str, key: str) -> dict[str, Any]:
             document = json.loads(line)
             if isinstance(document, dict) and key in document:
                 return document
-    raise InspectionError("unexpected output from the node")
+    raise InspectionError(failure("unexpected output from the node"))
 
 
 def parse(output: str) -> Facts:
@@ -56,7 +57,7 @@ def parse(output: str) -> Facts:
             raise ValueError
     except (KeyError, TypeError, ValueError, UnexpectedAnswer):
         raise InspectionError(
-            "the agent on the node has another version; run `pulumi up`"
+            failure("the agent on the node has another version; run `pulumi up`")
         ) from None
     return facts
 

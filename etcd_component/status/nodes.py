@@ -8,9 +8,10 @@ from typing import BinaryIO
 from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client
+from etcd_component.ssh import client, failures
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Kind, failure
 from etcd_component.status.facts import parse
 
 SECONDS = 9
@@ -59,15 +60,39 @@ def run_agent(
     stdin = program + stdin if isinstance(stdin, bytes) else stdin
     status, stdout, stderr = client.run_command(node, command, stdin, seconds)
     if status != 0:
-        error = InspectionError if status == client.UNREACHABLE else AgentError
-        raise error(failure_reason(status, stderr, stdout))
+        reason = failure_reason(node.login, status, stderr, stdout)
+        has_run = status != client.UNREACHABLE and failures.kind_of(reason) is not Kind.SUDO
+        raise (AgentError if has_run else InspectionError)(reason)
     return stdout
 
 
-def failure_reason(status: int, stderr: str, stdout: str = "") -> str:
-    """Why a command on a node failed, in one line."""
+def login_failure(login: Login, seconds: float = SECONDS) -> str:
+    """Why a login or its sudo fails; empty if they work. Raises InspectionError."""
+    command = command_line.with_sudo("sh -s", sudo=login.sudo)
+    status, stdout, stderr = client.run_once(login, command, b"id -u\n", seconds)
+    if status == client.UNREACHABLE:
+        return failure_reason(login, status, stderr)
+    if status:
+        return failures.of_sudo(login, stderr) or ""
+    uid = stdout.strip()
+    return failures.NOT_ROOT if uid.isdecimal() and int(uid) else ""
+
+
+def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:
+    """Why a command on a node failed, in one line: a `Failure`, unless the machine may be down."""
     if advice := client.other_user(stderr):
-        return advice
+        return failure(advice)
+    if status != client.UNREACHABLE:
+        return failures.of_sudo(login, stderr) or failure(_last_words(status, stderr, stdout))
+    if login.bastion and "stdio forwarding failed" in stderr:
+        return (
+            f"the bastion {login.bastion.host} answers, but cannot connect to {login.host} port"
+            f" {login.port}, or forbids that (AllowTcpForwarding, PermitOpen)"
+        )
+    return failures.of_login(login, stderr) or _last_words(status, stderr, stdout)
+
+
+def _last_words(status: int, stderr: str, stdout: str) -> str:
     text = stderr.strip().rpartition("\n")[2].strip()
     if not text:
         # A forced command or a login shell such as nologin explains itself on standard output.

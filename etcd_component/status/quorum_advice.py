@@ -13,7 +13,7 @@ def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
         return NO_REMEDY
     needed = quorum(len(voters))
     missing = needed - sum(map(_is_running, voters))
-    silent = [row for row in others if row.facts is None and not _is_running(row)]
+    silent = [row for row in others if not (row.facts or row.ssh_failure or _is_running(row))]
     if missing <= 0:
         return Remedy(
             "enough voters are running; if this lasts, check that they reach each other's"

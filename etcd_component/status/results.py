@@ -14,6 +14,7 @@ from etcd_component.shared.members.sides import Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
+from etcd_component.ssh.failures import Failure
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.members import ClusterStatus
 
@@ -149,6 +150,8 @@ class Row:
     """Whether the member list was read and lacks it: it was removed, or never joined."""
     is_ailing: bool = False
     """Whether the probes show a cause that ails it, such as a cut in the network."""
+    ssh_failure: Failure | None = None
+    """Why its node was not inspected, unless the reason may be that its machine is down."""
 
     @property
     def name(self) -> str:

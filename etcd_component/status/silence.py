@@ -1,12 +1,8 @@
 """Findings about a member or a node that does not answer. Pure."""
 
-import re
-
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.status.results import Finding, Row
 
-_FROM_A_MACHINE = re.compile("Permission denied|Host key|sudo|python3|etcd-node")
-"""Errors of ssh and of the remote command that only a running machine can cause."""
 _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")
 """After a cut, TCP may wait that long before it sends again on an old connection."""
 
@@ -21,7 +17,11 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
     elif is_active and seen.is_silent:
         problem = "etcd accepts connections, but hangs"
         remedy = Remedy("{look}", wait=_WAIT, look=row.unknown_cause)
-    elif _shows_life(row, ssh_error):
+    elif row.ssh_failure:
+        remedy = Remedy(
+            "its node will show why once the login works", first=_mend_login(row, ssh_error)
+        )
+    elif _shows_life(row):
         remedy = row.unknown_cause
     else:
         words = f"start the machine of {row.name}; if it runs, check its etcd and its network"
@@ -36,17 +36,21 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
 def not_inspected(row: Row, ssh_error: str) -> Finding:
     """The finding about a node whose facts are missing."""
     remedy = NO_REMEDY  # The finding that its member does not answer says what to do.
-    if _shows_life(row, ssh_error):
-        words = (
-            f"check the SSH login to {row.name} (see `etcd-cluster help state/ssh-logins`): "
-            + ssh_error
-        )
-        remedy = Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
+    if row.ssh_failure or _shows_life(row):
+        remedy = _mend_login(row, ssh_error)
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)
-    return Finding("not-inspected", f"node not inspected: {ssh_error}", remedy, row.name)
+    problem = row.ssh_failure.problem if row.ssh_failure else ssh_error
+    return Finding("not-inspected", "node not inspected: " + problem, remedy, row.name)
 
 
-def _shows_life(row: Row, ssh_error: str) -> bool:
-    has_answered = row.observed.reached or not row.observed.error
-    return bool(row.facts or has_answered or _FROM_A_MACHINE.search(ssh_error))
+def _mend_login(row: Row, ssh_error: str) -> Remedy:
+    if row.ssh_failure and row.ssh_failure.remedy:
+        return row.ssh_failure.remedy
+    page = "" if row.ssh_failure else " (see `etcd-cluster help state/ssh-logins`)"
+    words = f"check the SSH login to {row.name}{page}: {ssh_error}"
+    return Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
+
+
+def _shows_life(row: Row) -> bool:
+    return bool(row.facts or row.observed.reached or not row.observed.error)

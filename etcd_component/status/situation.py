@@ -162,7 +162,8 @@ def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> 
 def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
     """How the voters that are away come back; None if a machine may be off."""
     down = [row for row in away if row.observed.error and not row.is_waiting] or away
-    if not down or any(row.declared and not (row.facts or row.observed.reached) for row in down):
+    unseen = (row for row in down if not (row.facts or row.observed.reached or row.ssh_failure))
+    if not down or any(row.declared for row in unseen):
         return None
     if all(row.start_command for row in down):
         starts = {f"on{n}": Command(row.start_command, row.name) for n, row in enumerate(down)}

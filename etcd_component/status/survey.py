@@ -81,10 +81,9 @@ def _without_login(cluster: DesiredCluster) -> dict[str, str]:
 
 def _login_failure(login: Login) -> str:
     try:
-        code, _, complaint = client.run_once(login, "true", b"", nodes.SECONDS)
+        return nodes.login_failure(login)
     except InspectionError as error:
         return str(error)
-    return nodes.failure_reason(code, complaint) if code == client.UNREACHABLE else ""
 
 
 def query_members(

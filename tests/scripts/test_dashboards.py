@@ -125,7 +125,7 @@ def test_a_refused_login_is_reported_with_a_fix(
 def test_a_changed_host_key_is_reported(machine: Server, key: Path, victoria: str) -> None:
     other = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
     message = problem(monitor(machine, key, victoria, host_key=other))
-    assert "has another host key than at the last update" in message
+    assert "run `etcd-cluster relogin --host-key SHA256:" in message
 
 
 def test_an_unknown_or_unreachable_machine_is_reported(

@@ -17,6 +17,7 @@ from etcd_component.resources import display
 from etcd_component.shared.io import output
 from etcd_component.shared.io.printable import printable, printable_message
 from etcd_component.shared.protocol.result import Result
+from etcd_component.ssh import Login
 from etcd_component.state import results
 from etcd_component.status.nodes import failure_reason
 
@@ -111,7 +112,7 @@ def test_what_programs_read_stays(capsys):
 
 def test_an_error_of_the_command_line_quotes_a_banner_as_text(monkeypatch, capsys):
     def fail(**_):
-        raise ReportedError(failure_reason(1, "", "".join(ESCAPED)))
+        raise ReportedError(failure_reason(Login("node", 22, "root"), 1, "", "".join(ESCAPED)))
 
     monkeypatch.setattr("etcd_component.cli.status.run", fail)
     monkeypatch.setattr("signal.signal", lambda *_: None)

@@ -7,7 +7,16 @@ from pathlib import Path
 from etcd_component.cli import terminal
 from etcd_component.cli.setup import dialog
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import DEFAULT_PORT, DEFAULT_USER, Login, LoginError, host_keys, probe
+from etcd_component.ssh import (
+    DEFAULT_PORT,
+    DEFAULT_USER,
+    Login,
+    LoginError,
+    failures,
+    host_keys,
+    key_format,
+    probe,
+)
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.login_settings import Hop, LoginSettings
 
@@ -42,8 +51,10 @@ def _settle(hop: Hop, trusted: Collection[str]) -> str:
     try:
         offered = probe.offered_key(hop.config, hop.bastion)
     except InspectionError as error:
+        if failures.kind_of(str(error)):
+            return str(error)
         return f"{error}; start the machine, or correct its address in the project"
-    name, fingerprint = host_keys.name_of(hop.config), probe.fingerprint(offered)
+    name, fingerprint = host_keys.name_of(hop.config), key_format.fingerprint(offered)
     lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
     if any(key.marker == "@revoked" and key.text == offered for key in lines):
         return f"its host key {fingerprint} is revoked; give the machine a new one"
@@ -69,7 +80,7 @@ def _settle(hop: Hop, trusted: Collection[str]) -> str:
 
 def _is_confirmed(name: str, key: str) -> bool:
     kind = key.removeprefix("ssh-").split()[0].partition("-")[0]
-    dialog.explain(f"{name} has the host key", probe.fingerprint(key))
+    dialog.explain(f"{name} has the host key", key_format.fingerprint(key))
     terminal.show(f"Compare it on its console: ssh-keygen -lf /etc/ssh/ssh_host_{kind}_key.pub")
     return dialog.agrees("Trust this key?", "--host-key FINGERPRINT")
 

@@ -22,8 +22,6 @@ NO_MESSAGES = {
     "etcd_api/connection.py:_tls_reason": "OpenSSL's error",
     "etcd_api/errors.py:etcd_error": "etcd's error",
     "inventory/reading/yaml_files.py:_not_yaml": "PyYAML's error",
-    "observe/logins.py:outdated": "OpenSSH's error",
-    "observe/logins.py:went_away": "OpenSSH's error",
     "render/systemd.py:": "the content of a unit",
     "resources/instance/member.py:remove": "the name of a step",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",
@@ -31,9 +29,9 @@ NO_MESSAGES = {
     "shared/members/version.py:survey_fault": "etcd's answer",
     "shared/pki/certificates.py:bodies": "PEM",
     "shared/restore/protobuf.py:decode": "bytes",
-    "ssh/probe.py:_run": "OpenSSH's log",
+    "ssh/failures.py:of_login": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
-    "status/nodes.py:failure_reason": "the shell's error",
+    "status/nodes.py:_last_words": "the shell's error",
     "status/unit_down.py:unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""

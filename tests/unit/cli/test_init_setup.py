@@ -15,7 +15,7 @@ from etcd_component.cli.main import main
 from etcd_component.cli.setup import dialog, environment
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import LoginSettings, probe
+from etcd_component.ssh import LoginSettings, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 
@@ -141,7 +141,7 @@ def test_a_second_run_asks_what_is_left_and_a_third_changes_nothing(desk, capsys
 @pytest.mark.parametrize("line", [f"a.invalid {OTHER}\n", f"@revoked a.invalid {KEY}\n"])
 def test_no_flag_trusts_a_changed_or_revoked_key(desk, line):
     desk.knows(line)
-    assert desk.init(*UNTIL_KEYS, flags=f"--host-key {probe.fingerprint(KEY)}") == 1
+    assert desk.init(*UNTIL_KEYS, flags=f"--host-key {key_format.fingerprint(KEY)}") == 1
     assert desk.known.read_text() == f"{line}b.invalid {KEY}\n"
 
 
@@ -164,11 +164,11 @@ def test_flags_answer_every_question_of_a_script(desk, capsys):
     assert "add --passphrase-file" in capsys.readouterr().err
     flags = "--backend state --passphrase-file file --host-key "
     Path("file").write_text("\n")
-    assert desk.init(flags=flags + probe.fingerprint(KEY)) == 1
+    assert desk.init(flags=flags + key_format.fingerprint(KEY)) == 1
     Path("file").write_text("secret\n")
-    assert desk.init(flags=flags + probe.fingerprint(OTHER)) == 1
+    assert desk.init(flags=flags + key_format.fingerprint(OTHER)) == 1
     assert not desk.known.exists()
-    assert desk.init(flags=flags + probe.fingerprint(KEY)) == 0
+    assert desk.init(flags=flags + key_format.fingerprint(KEY)) == 0
     assert desk.url == f"file://{desk.home}/state"
 
 

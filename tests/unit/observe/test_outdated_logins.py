@@ -7,6 +7,7 @@ import pytest
 from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe import logins, outdated_logins
+from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.values import login_of
 from tests.unit.cli.stacks import state_of
@@ -15,7 +16,8 @@ from tests.unit.exported import stack_of
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.resources.test_recorded_login import OTHER_KEY, as_logged_in
 
-DENIED, SILENT = "admin@host: Permission denied (publickey).", "Connection timed out"
+DENIED = failure("admin@host: Permission denied (publickey)", kind=Kind.DENIED)
+SILENT = "Connection timed out"
 BASTION = Login("10.0.0.1", 22, "hop", False, OTHER_KEY, None, False, "ssh-ed25519 BBBB")
 CHANGES = {
     "key": ({"private_key": OTHER_KEY}, DENIED),

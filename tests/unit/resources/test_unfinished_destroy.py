@@ -10,6 +10,7 @@ from etcd_component.plan import refused_edits, removals
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit import destroying
 from tests.unit.exported import record_of, stack_of
@@ -231,7 +232,7 @@ def test_the_nodes_give_up_a_restore_whose_steps_the_destroy_has_deleted():
 
 
 def test_an_outdated_login_is_named_before_a_member_is_to_leave(failed, monkeypatch):
-    monkeypatch.setattr(logins, "problem", lambda _: "Permission denied (publickey)")
+    monkeypatch.setattr(logins, "problem", lambda _: failure("Permission denied", kind=Kind.DENIED))
     assert outdated_logins.refusal_to_leave(stack_of(failed), THREE, []) == ""
     two = replace(THREE, instances=THREE.instances[1:])
     assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(stack_of(failed), two, [])

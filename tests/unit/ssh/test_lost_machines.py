@@ -22,7 +22,7 @@ def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):
 def test_a_lost_connection_differs_from_a_failed_login(monkeypatch, before, is_lost):
     with_start_file(monkeypatch, before)
     status, _, log = client.run_command(NODE, "exit 255", b"", 60)
-    assert ("the machine went away" in nodes.failure_reason(status, log)) is is_lost
+    assert ("the machine went away" in nodes.failure_reason(NODE.login, status, log)) is is_lost
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,8 @@ def test_errors_of_the_plugin(error, event):
     ("answer", "is_gone"),
     [
         ((255, "", "Connection timed out"), True),
-        ((255, "", "Permission denied"), False),
+        ((255, "", "Permission denied (publickey)."), False),
+        ((255, "", "Host key verification failed."), False),
         ((1, "20.50 1.00\n", ""), True),
         ((0, f"9000.50 1.00\n1 (systemd) {'0 ' * 19}7 0\n", ""), False),
         ((0, f"9000.50 1.00\n1 (systemd) {'0 ' * 19}899000 0\n", ""), True),

@@ -1,0 +1,168 @@
+"""Why a login has failed and what cures that, from the words of OpenSSH and sudo. Pure."""
+
+import re
+import shlex
+from enum import Enum, auto
+
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
+from etcd_component.advice.text import Text, either
+from etcd_component.model.login import Login
+from etcd_component.ssh.key_format import fingerprint
+
+RELOGIN = Command("etcd-cluster relogin")
+
+_DENIED = re.compile(r"^.*(Permission denied \(|Too many authentication failures).*", re.MULTILINE)
+_NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
+_CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
+_NO_SUDO = re.compile(
+    r"^.*(sudo: (command )?not found|(not found|unknown command):? .?sudo\b).*",
+    re.MULTILINE | re.IGNORECASE,
+)
+_FROM_SUDO = re.compile(
+    r"^(sudo(-rs)?: (?!unable to (resolve host|send audit)|setrlimit)"
+    r"|\S+ is not (in the sudoers|allowed to run sudo)|Sorry, user ).*",
+    re.MULTILINE,
+)
+"""Its errors, without the warnings after which it runs the command."""
+_FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
+
+
+class Kind(Enum):
+    """What has failed."""
+
+    HOST_KEY = auto()
+    DENIED = auto()
+    """The server accepts none of the keys."""
+    SUDO = auto()
+    OTHER = auto()
+
+
+class Failure(Text):
+    """The reason of a failure that is no sign of a machine being down. It reads with its remedy.
+
+    Either the machine has answered, or the attempt has ended before it, as at the bastion.
+    """
+
+    kind: Kind
+    problem: str
+    remedy: Remedy
+    at_bastion: bool
+
+
+def failure(
+    problem: str, remedy: Remedy = NO_REMEDY, kind: Kind = Kind.OTHER, *, at_bastion: bool = False
+) -> Failure:
+    """A failure, with its remedy if that is known."""
+    made = Failure("{problem}; {remedy}" if remedy else "{problem}", problem=problem, remedy=remedy)
+    made.kind, made.problem, made.remedy, made.at_bastion = kind, problem, remedy, at_bastion
+    return made
+
+
+def kind_of(reason: str) -> Kind | None:
+    """None if nothing has failed, or if the machine may be down."""
+    return reason.kind if isinstance(reason, Failure) else None
+
+
+NO_AGENT = failure(
+    "the login needs an SSH agent, but no agent runs here",
+    by_hand(Action.OTHER, 'start an agent with `eval "$(ssh-agent)"`, and `ssh-add` your key'),
+)
+NOT_ROOT = failure(
+    "the login is not root, and sudo is turned off",
+    by_hand(Action.OTHER, Text("set {ansible_become:true} on its {host}, or log in as root")),
+    Kind.SUDO,
+)
+
+
+def of_login(login: Login, log: str) -> Failure | None:
+    """Why `ssh` did not log in, from its log; None if the machine may be down."""
+    if "Host key verification failed" in log:
+        return _changed_host_key(login, log)
+    if denied := _DENIED.search(log):
+        bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
+        said = denied[0].strip().rstrip(".")
+        problem = f"the bastion refuses the login: {said}" if bastion else said
+        return failure(problem, _other_key(bastion or login), Kind.DENIED, at_bastion=bool(bastion))
+    # Only the connection to the bastion is made from here.
+    if login.bastion and (failed := _NO_CONNECTION.search(log)):
+        words = f"start the bastion {login.bastion.host}; if it runs, check its address and port"
+        problem = f"the bastion does not answer: {failed[0].strip()}"
+        return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
+    if not log.strip():
+        words = f"look for the cause in the log of sshd on {login.host}"
+        return failure(
+            "sshd has denied the login, as with /run/nologin or only an RSA host key",
+            by_hand(Action.LOOK, words),
+        )
+    return None
+
+
+def _other_key(hop: Login) -> Remedy:
+    words = Text(
+        "{agent}add the key to the authorized_keys of {user} on {address}; if the stack has another"
+        " user or key by now, run `{relogin}`{flags}",
+        agent="check that `ssh-add -l` lists the key among its first six, or " if hop.agent else "",
+        user=hop.user,
+        address=hop.host,
+        relogin=RELOGIN.line,
+        flags=either("", " with --ssh-user or --ssh-key"),
+    )
+    return by_hand(Action.LOOK, words)
+
+
+def _changed_host_key(login: Login, log: str) -> Failure:
+    hop = login.bastion if login.bastion and " for bastion " in log else login
+    at_bastion = hop is not login
+    problem = f"the host key of {'the bastion ' * at_bastion}{hop.host} port {hop.port} has changed"
+    offered = re.search(r"the (\w+) key sent by the remote host is\s+(SHA256:[\w+/]+)", log)
+    if not (offered and hop.host_key):
+        return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
+    problem += f" from {fingerprint(hop.host_key)} to {offered[2]}"
+    remedy = _trust(hop, offered[1].lower(), offered[2])
+    return failure(problem, remedy, Kind.HOST_KEY, at_bastion=at_bastion)
+
+
+def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
+    if key_type == "rsa":
+        words = f"give sshd on {hop.host} an Ed25519 host key, because RSA is not supported"
+        return by_hand(Action.OTHER, words)
+    compare = Text(
+        "run `ssh-keygen -lf /etc/ssh/ssh_host_{key_type}_key.pub` on the console of {address}, and"
+        " stop unless it shows the new fingerprint, because another machine may be answering{own}",
+        key_type=key_type,
+        address=hop.host,
+        own=either("", "; replace the old key in known_hosts, or where the program gives it"),
+    )
+    remedy = Remedy(
+        "{compare}; then run {relogin}",
+        compare=Manual(Action.OTHER, compare),
+        relogin=Command(f"{RELOGIN.line} --host-key {offered}"),
+    )
+    if not hop.known_in:
+        return remedy
+    forget = shlex.join(["ssh-keygen", "-R", hop.known_as, "-f", hop.known_in[0]])
+    return remedy + f" (if no stack has the machine yet: `{forget}`, and add its new key)"
+
+
+def of_sudo(login: Login, log: str) -> Failure | None:
+    """Why sudo did not run a command that has failed with this log; None if it did run it."""
+    if not login.sudo:
+        return None
+    first, lines = "", f"`{login.user} ALL=(ALL) NOPASSWD: ALL`"
+    if _NO_SUDO.search(log):
+        problem, first = "sudo is not installed", "install the package sudo, "
+    elif (errors := [*_FROM_SUDO.finditer(log)]) and not _FROM_A_COMMAND.search(log):
+        said = errors[-1][0].strip().rstrip(".")[:200]
+        problem = f"{login.user} cannot become root ({said})"
+        if re.search(r"\btty\b", said, re.IGNORECASE):
+            lines = f"`Defaults:{login.user} !requiretty` and then the line {lines}"
+        elif re.search(r"setuid|nosuid|new privileges|container|PAM|expired|plugin", log):
+            words = (
+                f"as root on {login.host}, mend sudo until `sudo -n true` works for {login.user}"
+            )
+            return failure(problem, by_hand(Action.LOOK, words), Kind.SUDO)
+    else:
+        return None
+    # The last matching rule counts, and the file ends with the inclusion of others.
+    words = f"as root on {login.host}, {first}run `visudo` and add the line {lines} at the very end"
+    return failure(problem, by_hand(Action.OTHER, words), Kind.SUDO)

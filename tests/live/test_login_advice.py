@@ -1,0 +1,88 @@
+"""The advice for a changed host key, an encrypted key and sudo works where it is printed."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from dev.nodes.inspection import FIRST, shell
+from dev.nodes.login_faults import follow_sudo_advice, new_host_keys, sudo_rules
+from tests.integration.conftest import agent  # noqa: F401 - a fixture
+from tests.live.conftest import inventory
+
+pytestmark = pytest.mark.feature("ssh")
+
+PASSWORD = "admin ALL=(ALL) ALL"
+
+
+def own_known_hosts(lab, directory):
+    return {"sshKnownHostsFile": str(shutil.copy(lab.known_hosts, directory))}
+
+
+def follow_host_key_advice(stack, lab, number, outcome):
+    print(outcome.text)
+    assert outcome.status != 0
+    assert not re.search("start the machine|machine is off|Traceback", outcome.text)
+    advice = outcome.text.rpartition("Fix:")[2]
+    on_console = shell(lab, number, re.search(r"`(ssh-keygen -lf \S+)`", advice)[1])
+    fingerprint = re.search(r"etcd-cluster relogin .*--host-key (SHA256:[\w+/]+)", advice)[1]
+    assert fingerprint in on_console
+    stack.action("relogin", "--host-key", fingerprint)
+
+
+def test_the_fix_for_a_changed_host_key_leaves_nothing_to_do(three, lab, tmp_path):
+    three.write(three.config | own_known_hosts(lab, tmp_path))
+    with new_host_keys(lab, FIRST + 1):
+        follow_host_key_advice(three, lab, FIRST + 1, three.status())
+        status, preview = three.status(), three.preview()
+        assert status.status == 0, status.text
+        assert not preview.changed, preview.text
+
+
+@pytest.mark.slow
+def test_sudo_stops_only_an_update_that_needs_the_machine(three, lab):
+    with sudo_rules(lab, FIRST + 2, PASSWORD):
+        assert not three.preview().changed
+        config = three.config
+        config["inventory"]["etcd"]["hosts"][lab.address(1)]["etcd_repair"] = 1
+        three.write(config)
+        three.pulumi("up", "--yes")
+
+        three.edit(etcd_snapshot_count=5000)
+        refused, status = three.preview(check=False), three.status()
+        print(refused.text[-2500:], status.text)
+        assert refused.status != 0
+        assert "etcd-3: its steps would fail, because admin cannot become root" in refused.text
+        follow_sudo_advice(lab, FIRST + 2, status.text.rpartition("Fix:")[2])
+        assert three.preview().changed
+
+
+@pytest.mark.slow
+def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_path, agent):  # noqa: F811
+    key, askpass = shutil.copy(nodes.private_key, tmp_path), tmp_path / "askpass"
+    subprocess.run(["ssh-keygen", "-qp", "-a", "1", "-N", "sesame", "-f", key], check=True)
+    askpass.write_text("#!/bin/sh\necho sesame\n")
+    askpass.chmod(0o700)
+    login = {"sshUser": "admin", "sshPrivateKeyFile": key, "sshBastion": nodes.address(1)}
+    stack = project.stack(login | own_known_hosts(nodes, tmp_path) | inventory(nodes, 1))
+    stack.environment["SSH_AUTH_SOCK"] = str(agent)
+    typing = {"SSH_AUTH_SOCK": agent, "SSH_ASKPASS": askpass, "SSH_ASKPASS_REQUIRE": "force"}
+    add = re.search("`(ssh-add .*?)`", stack.preview(check=False).text)[1]
+    subprocess.run(["sh", "-c", add], env=os.environ | typing, check=True)
+
+    with sudo_rules(nodes, FIRST, PASSWORD), new_host_keys(nodes, FIRST):
+        follow_host_key_advice(stack, nodes, FIRST, stack.preflight())
+        for refused in stack.preview(check=False), stack.preflight():
+            print(refused.text[-1200:])
+            assert refused.status != 0
+            assert "Fix: as root on" in refused.text
+            assert "Traceback" not in refused.text
+        follow_sudo_advice(nodes, FIRST, refused.text)
+        stack.up()
+
+        with new_host_keys(nodes, FIRST + 1):
+            follow_host_key_advice(stack, nodes, FIRST + 1, stack.status())
+            assert stack.status().status == 0
+            stack.destroy()

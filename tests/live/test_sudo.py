@@ -1,0 +1,41 @@
+"""Each way in which sudo refuses has advice that cures it."""
+
+import pytest
+
+from dev.nodes.inspection import FIRST
+from dev.nodes.login_faults import changed, follow_sudo_advice, sudo_rules
+from etcd_component.ssh import Login
+from etcd_component.ssh.failures import NOT_ROOT, Kind, kind_of
+from etcd_component.status import nodes
+
+pytestmark = pytest.mark.feature("ssh")
+
+
+def admin(lab, *, sudo=True):
+    return Login(lab.address(0), 22, "admin", sudo, lab.private_key.read_text())
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        "admin ALL=(ALL) ALL",
+        "",
+        "Defaults !authenticate",
+        "Defaults !authenticate\nadmin ALL=(ALL) /bin/true",
+        "Defaults requiretty\nadmin ALL=(ALL) ALL",
+    ],
+    ids=["password", "no rule", "not in sudoers", "only other commands", "requiretty"],
+)
+def test_the_advised_lines_let_the_login_become_root(lab, rules):
+    with sudo_rules(lab, FIRST, rules):
+        reason = nodes.inspect("etcd", "/data/etcd", admin(lab))
+        assert kind_of(reason) is kind_of(nodes.login_failure(admin(lab))) is Kind.SUDO, reason
+        follow_sudo_advice(lab, FIRST, reason)
+        assert nodes.login_failure(admin(lab)) == ""
+
+
+def test_a_missing_sudo_is_named(lab):
+    with changed(lab, FIRST, "mv /usr/bin/sudo /root", "mv /root/sudo /usr/bin"):
+        assert "install the package sudo" in nodes.login_failure(admin(lab))
+    assert nodes.login_failure(admin(lab, sudo=False)) is NOT_ROOT
+    assert nodes.login_failure(admin(lab)) == ""

@@ -1,0 +1,74 @@
+"""Which failed logins stop a preview or a deletion, and which only cause a warning."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.inventory import Configuration
+from etcd_component.observe import logins, outdated_logins, refused_logins
+from etcd_component.ssh import client
+from etcd_component.state.last_update import parse
+from etcd_component.state.records.stack import StackRecord
+from tests.unit.cli.stacks import state_of
+from tests.unit.exported import stack_of, state_after
+from tests.unit.recording import cluster, recorded
+
+SUDO = 1, "", "sudo: a password is required"
+
+
+@pytest.fixture(scope="module")
+def previous():
+    return stack_of(state_after(recorded(cluster(3))))
+
+
+def edited(seq, **values):
+    model = cluster(3)
+    instances = (replace(each, **values) if each.seq == seq else each for each in model.instances)
+    return replace(model, instances=tuple(instances))
+
+
+def outcome(model, previous, *, may_refuse=True):
+    found = refused_logins.check(
+        Configuration((model,), ()), previous, ["etcd-1"], may_refuse=may_refuse
+    )
+    return "error" * len(found.errors) + "warning" * len(found.warnings)
+
+
+@pytest.mark.parametrize(
+    ("model", "answer", "expected"),
+    [
+        (cluster(3, log_level="warn"), SUDO, "error"),
+        (edited(1, rejoin=1), SUDO, "error"),
+        (edited(2, rejoin=1), SUDO, "warning"),
+        (edited(2, repair=1), SUDO, "warning"),
+        (edited(2, lost=True), SUDO, "warning"),
+        (cluster(3, quota_bytes=2**34), SUDO, "warning"),
+        (cluster(3), (255, "", "Permission denied (publickey)"), "warning"),
+        (cluster(3), (255, "", "Connection timed out"), ""),
+        (cluster(3), (0, "0\n", ""), ""),
+    ],
+)
+def test_the_cure_of_another_member_is_not_refused(monkeypatch, previous, model, answer, expected):
+    monkeypatch.setattr(client, "run_once", lambda *_: answer)
+    assert outcome(model, previous) == expected
+    assert outcome(model, previous, may_refuse=False) == (expected and "warning")
+
+
+@pytest.mark.parametrize(("cloud_init", "expected"), [(0, ""), (1, "error")])
+def test_cloud_init_may_still_set_up_sudo(monkeypatch, cloud_init, expected):
+    answers = iter([SUDO, (cloud_init, "", "")])
+    monkeypatch.setattr(client, "run_once", lambda *_: next(answers))
+    node = cluster(3).instances[0].node
+    model = edited(1, node=replace(node, login=replace(node.login, boot_seconds=300)))
+    assert outcome(model, StackRecord()) == expected
+
+
+def test_a_deletion_gets_the_fix_for_sudo_unless_another_login_works(monkeypatch):
+    monkeypatch.setattr(client, "run_once", lambda login, *_: SUDO if login.sudo else (0, "0", ""))
+    before, login = (
+        stack_of(parse(state_of(recorded(cluster(1))))),
+        cluster(1).instances[0].node.login,
+    )
+    assert logins.problem(login) in outdated_logins.refusal(before, (), [login], None)
+    root = replace(login, user="root", sudo=False)
+    assert "`etcd-cluster relogin`" in outdated_logins.refusal(before, (), [root], None)
