@@ -7,6 +7,7 @@ times: ttl 30, loop_wait 10, retry_timeout 10 seconds.
 from __future__ import annotations
 
 import json
+import shlex
 import subprocess
 import threading
 import time
@@ -155,8 +156,14 @@ class Pair:
 
     # --- control
 
-    def start(self) -> None:
-        """Enable and start both programs; wait for a leader and a replica."""
+    def start(self, **config: object) -> None:
+        """Enable and start both programs; wait for a leader and a replica.
+
+        `config` is added to Patroni's dynamic configuration.
+        """
+        if config:
+            more = shlex.quote(json.dumps({"bootstrap": {"dcs": config}}))
+            self.run_on_both(f"echo {more} >{PATRONI}/dynamic.yml")
         for number in NUMBERS:
             settings = _OWN_SETTINGS.format(number=number, address=self.lab.naming.address(number))
             shell(self.lab, number, f"cat >{PATRONI}/postgresql.yml", stdin=settings)
@@ -226,10 +233,13 @@ class Pair:
     def assert_replicating(self, leader: str) -> None:
         """`patronictl list` has this leader and a replica that streams from it."""
         replica = next(f"node{number}" for number in NUMBERS if f"node{number}" != leader)
-        expected = {"Leader": (leader, "running"), "Replica": (replica, "streaming")}
+        expected = [
+            {"Leader": (leader, "running"), role: (replica, "streaming")}
+            for role in ("Replica", "Sync Standby")
+        ]
         self.wait_until(lambda: self.is_replicating, "a leader and a replica")
         # Members write their state to etcd only every ten seconds.
-        self.wait_until(lambda: self.members_in_etcd() == expected, f"{expected} in etcd")
+        self.wait_until(lambda: self.members_in_etcd() in expected, f"{expected[0]} in etcd")
 
     def nodes_with_vip(self) -> list[str]:
         """Names of the nodes that have the virtual IP."""

@@ -159,9 +159,16 @@ ALL_ENDPOINTS = Need(
 )
 RESTORE = Need(
     "a restore replaces the data",
+    before=(
+        Step(
+            PATRONI,
+            "run `patronictl pause --wait` if etcd still serves, or a long outage demotes the"
+            " primary",
+        ),
+    ),
     afterwards=(
         Step(
-            PATRONI, "check `patronictl list`: it may have demoted its primary and elected another"
+            PATRONI, "run `patronictl resume` if you paused it, and schedule any switchover again"
         ),
         Step(
             VIP_MANAGER,

@@ -224,6 +224,11 @@ COMMANDS = {
         "what a restore could use (targets on stdin), as JSON",
         options.CatalogOptions,
     ),
+    "restore-scopes": _unlocked(
+        "restore.scope_names",
+        "Patroni's scopes in the data and in a backup (targets on stdin), as JSON",
+        options.CatalogOptions,
+    ),
     "restore-prepare": Command(
         "restore.prepare",
         "restore a backup beside the data (targets on stdin)",
@@ -232,10 +237,20 @@ COMMANDS = {
         locks=("{cluster}", locking.BACKUP),
     ),
     "restore-stop": Command("restore.steps:stop", "stop for a restore", options.RestoreOptions),
+    "restore-read": Command(
+        "restore.current:send",
+        "Patroni's keys and logins in the stopped member, as JSON with secrets",
+        options.RestoreOptions,
+    ),
+    "restore-receive": Command(
+        "restore.current:receive",
+        "keep what the other members have read (on stdin) for the switch",
+        options.RestoreOptions,
+    ),
     "restore-switch": Command(
         "restore.steps:switch",
         "serve the restored data (credentials on stdin)",
-        options.RestoreOptions,
+        options.SwitchOptions,
         limit=600,
     ),
     "restore-reset": Command(

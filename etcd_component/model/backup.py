@@ -106,3 +106,5 @@ class Restore:
     """The instances whose nodes have done it, although the state does not show that."""
     last_on_nodes: int = 0
     """With `done_on`, the highest number that a node has done."""
+    scopes: tuple[str, ...] = ()
+    """The prefixes of Patroni's scopes that a preview has found."""

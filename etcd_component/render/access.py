@@ -1,12 +1,15 @@
-"""Roles and users as options of the agent's command `declare`."""
+"""Roles and users as the agent takes them."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
+from etcd_component.etcd_api.auth import key_range
 from etcd_component.model import Permission, Role, User
+from etcd_component.shared.access import permissions
+from etcd_component.shared.restore.login import Login
 
 
 def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]:
-    """Each flag with its values. They hold no password."""
+    """Each flag of `declare` with its values. They hold no password."""
     flags: list[Sequence[str]] = []
     for role in roles:
         flags.append(("--role", role.name))
@@ -18,6 +21,30 @@ def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]
         flags.append(("--user", user.name))
         flags += (("--user-role", user.name, role_name) for role_name in user.roles)
     return flags
+
+
+def logins(
+    roles: Iterable[Role], users: Iterable[User], passwords: Mapping[str, str]
+) -> list[Login]:
+    """The users that have a password, for `restore-prepare`."""
+    granted = {
+        role.name: [each.as_json() for each in permissions.desired(map(_range, role.permissions))]
+        for role in roles
+    }
+    return [
+        Login(
+            user.name,
+            {"password": passwords[user.name]},
+            {role: granted.get(role, []) for role in user.roles},
+        )
+        for user in users
+        if user.name in passwords
+    ]
+
+
+def _range(permission: Permission) -> permissions.Permission:
+    access, scope, *keys = permission_words(permission)
+    return permissions.Permission.of(access, *key_range(scope, *(key.encode() for key in keys)))
 
 
 def permission_words(permission: Permission) -> Sequence[str]:

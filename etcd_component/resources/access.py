@@ -72,6 +72,7 @@ class DeclaredAccess:
         steps: Steps,
         first: pulumi.Resource,
         enabled: pulumi.Resource,
+        passwords: dict[str, pulumi.Output[str]],
         opts: pulumi.ResourceOptions,
     ) -> None:
         """Create roles before users, which need them, and remove them after.
@@ -80,18 +81,13 @@ class DeclaredAccess:
         leaves. `enabled` turns authentication on. Only `pulumi destroy` deletes that, for the whole
         cluster or as a dependent of one member, and neither is a reason to remove a user.
         """
-        context, cluster = steps.context, steps.cluster
+        cluster = steps.cluster
         self._steps, self.enabled = steps, enabled
         self._opts = pulumi.ResourceOptions.merge(
             opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )
         self.passwords = {}
         self.done = []
-        passwords = {
-            user.name: _password(context, user, opts)
-            for user in cluster.all_users
-            if user.has_password
-        }
         self.desired_passwords = passwords
         for role in cluster.all_roles:
             self._remove_on_delete("role", role.name, _role_line(role))
@@ -148,6 +144,14 @@ class DeclaredAccess:
         )
         self.done.append(command)
         return command
+
+
+def user_passwords(
+    context: ClusterContext, opts: pulumi.ResourceOptions
+) -> dict[str, pulumi.Output[str]]:
+    """The password of each declared user that has one. Call it once for a cluster."""
+    users = context.cluster.all_users
+    return {user.name: _password(context, user, opts) for user in users if user.has_password}
 
 
 def _password(

@@ -76,7 +76,8 @@ class ClusterResources:
         self._instances = instances = self._create_instances(sources)
         bootstrap = self._bootstrap()
         prepared = [instance.certified for instance in instances.values()]
-        restored = restore.register(context, instances, [*self._done, *prepared])
+        passwords = access.user_passwords(context, self._child)
+        restored = restore.register(context, instances, passwords, [*self._done, *prepared])
         self._done += restored
         self._restore_steps = restored
         self._done += move.register(context, instances, self._done)
@@ -91,7 +92,7 @@ class ClusterResources:
         outcome.report(previous, args, members, rollouts, restored)
         # Before the next step, which marks the destroy as taken back.
         self._done += unfinished_destroy.leave(context, self._done, self._child)
-        declared = self._grant_access(members)
+        declared = self._grant_access(members, passwords)
         self._install_services(declared, rollouts)
         certified = self._issue_client_certificates(clients, prepared)
         self._rotate_authorities(certified, rollouts)
@@ -247,13 +248,15 @@ class ClusterResources:
         self._done += rollouts.values()
         return rollouts
 
-    def _grant_access(self, members: Mapping[str, remote.Command]) -> access.DeclaredAccess:
+    def _grant_access(
+        self, members: Mapping[str, remote.Command], passwords: dict[str, pulumi.Output[str]]
+    ) -> access.DeclaredAccess:
         """Enable authentication, then create the declared roles and users."""
         first = self.model.voters[0].name
         steps = self._instances[first].steps
         after = self._child.merge(pulumi.ResourceOptions(depends_on=self._lasting(self._done)))
         enabled = access.enable_authentication(steps, ordering.after(self._restore_steps, after))
-        declared = access.DeclaredAccess(steps, members[first], enabled, self._child)
+        declared = access.DeclaredAccess(steps, members[first], enabled, passwords, self._child)
         self.passwords = declared.passwords
         self._users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
         self._done += [enabled, *declared.done]

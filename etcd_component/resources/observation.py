@@ -13,6 +13,7 @@ from etcd_component.observe.absent import with_absent_marked, with_kept_preferen
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.restore_progress import with_progress
+from etcd_component.observe.restore_scopes import with_scopes
 from etcd_component.observe.restore_source import locate
 from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import adoption
@@ -109,12 +110,13 @@ def _with_backup(cluster: Cluster, run: Run, warn: _Warn) -> Cluster:
     with run.key_directory("etcd-restore-") as directory:
         cluster = with_progress(record, cluster, directory)
         located = locate(record, cluster, directory)
-    if not located:
-        return cluster
-    cluster, backup = located
-    warn(
-        Text(
-            "cluster {name}: {etcd_restore} brings back {backup}", name=cluster.name, backup=backup
+    cluster, backup = located or (cluster, None)
+    if backup:
+        warn(
+            Text(
+                "cluster {name}: {etcd_restore} brings back {backup}",
+                name=cluster.name,
+                backup=backup,
+            )
         )
-    )
-    return cluster
+    return with_scopes(record, cluster, backup) if pulumi.runtime.is_dry_run() else cluster

@@ -6,6 +6,7 @@ switches to the restored data, and the others join it as new members.
 
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +18,9 @@ from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import RESTORE_STEPS, Step
 from etcd_component.plan import fencing, restore
 from etcd_component.remote_agent.command_line import DIRECTORY
-from etcd_component.render import root_certificate
+from etcd_component.render import access, root_certificate
 from etcd_component.render.backup import settings, stores
-from etcd_component.resources import ordering
+from etcd_component.resources import ordering, restore_readings
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.shared.operations.operations import Operation
@@ -50,6 +51,7 @@ def _peers(cluster: Cluster) -> tuple[str, str]:
 def register(
     context: ClusterContext,
     instances: Mapping[str, Instance],
+    passwords: Mapping[str, pulumi.Output[str]],
     after: Sequence[pulumi.Resource],
 ) -> list[remote.Command]:
     """Register the steps of `etcd_restore`.
@@ -57,8 +59,8 @@ def register(
     Returns the seed's `restore-switch` first, then the last step of each other member; after them,
     members can join the restored cluster.
 
-    Root gets the stack's password, whatever it was in the backup. A restore that is done stays in
-    the state as it is, whatever happens to the machines.
+    Root and the users get the stack's passwords, whatever they were in the backup. A restore that
+    is done stays in the state as it is, whatever happens to the machines.
     """
     cluster, previous, root = context.cluster, context.previous, context.root
     wanted = restore.pending(previous, cluster)
@@ -70,10 +72,16 @@ def register(
         return []
     first = instances[restore.seed(previous, cluster)]
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
-    prepared = _prepare(first, wanted, after)
+    prepared = _prepare(first, wanted, passwords, after)
     ready = [prepared, *_back_up(first, others, wanted, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
-    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], stdin=root.logins)
+    # In a repeated attempt the others have stopped long ago, and preparing deletes the readings.
+    passed = restore_readings.passed_on(
+        context, first.steps.model, wanted.number, [*ready, *stopped]
+    )
+    logins = pulumi.Output.all(root.logins, passed).apply(lambda known: known[0])
+    count = ("--others", str(len(others)))
+    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], count, stdin=logins)
     return [
         switched,
         *(_run(other, "restore-reset", wanted, [switched]) for other in others),
@@ -94,7 +102,12 @@ def _run(
     )
 
 
-def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource]) -> remote.Command:
+def _prepare(
+    first: Instance,
+    wanted: Restore,
+    passwords: Mapping[str, pulumi.Output[str]],
+    after: Sequence[pulumi.Resource],
+) -> remote.Command:
     steps, model, context = first.steps, first.steps.model, first.steps.context
     cluster, previous, root = context.cluster, context.previous, context.root
     source: list[Sequence[str]] = [
@@ -123,13 +136,14 @@ def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource])
         secrets["targets"] = stores(backup, cluster.settings) if backup else {}
 
     # Secret, since the password is.
-    def document(password: str, key: str, now: int) -> str:
+    def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:
+        users = [*map(asdict, access.logins(cluster.all_roles, cluster.all_users, of_users))]
         login = {**root_certificate.issue(key, now), "password": password}
         # This machine's clock: that of a node which was just installed may be far off.
-        return json.dumps({**secrets, "root": login, "now": now})
+        return json.dumps({**secrets, "root": login, "logins": users, "now": now})
 
     secret = first.identity.key if first.identity else context.pki.secret
-    known = pulumi.Output.all(root.password, secret, context.now)
+    known = pulumi.Output.all(root.password, secret, context.now, dict(passwords))
     stdin = known.apply(lambda values: document(*values))
     return _run(first, "restore-prepare", wanted, after, *source, stdin=stdin)
 

@@ -11,10 +11,13 @@ import urllib.request
 import pytest
 
 from dev.lab import releases
-from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.restore import raft_index
+from etcd_component.agent.etcd import snapshot_file, unapplied
+from etcd_component.agent.restore import logins, patroni, raft_index
 from etcd_component.agent.system.waits import attempts
-from etcd_component.shared.restore import database_file
+from etcd_component.etcd_api.errors import etcd_error
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.restore import database_file, patroni_keys
+from etcd_component.shared.restore.login import Login
 
 FIRST = 6_000_000_000_123
 KEYS = 300
@@ -109,6 +112,53 @@ def test_a_former_token_is_refused_at_once_after_each_restore(programs, former, 
         database = member / "snap/db"
         assert database_file.read(database).revision == first
         assert database_file.read(database).index > first
+
+
+class Root:
+    """The part of a `Session` that edits restored data."""
+
+    def __init__(self, call):
+        self._call, self._token = call, call("auth/authenticate", LOGIN)["token"]
+
+    def call(self, method, body, done_before=()):
+        answer = self._call(method, body, self._token)
+        if "message" not in answer:
+            return answer
+        assert isinstance(etcd_error(answer["message"]), done_before), answer
+        return None
+
+    settle = call
+
+
+def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, former, tmp_path):
+    today, past = (restore(programs, former[0], tmp_path / name, FIRST) for name in "ab")
+    keys = {"initialize": "7589012345678901234", "config": "\udcff" * 9000}
+    login = {"name": "pg", "password": "new"}
+    roles = {"pg": [Permission("readwrite", "/pg/", "/pg0").as_json()]}
+    leader = {"key": base64.b64encode(b"/pg/leader").decode()}
+    with serving(programs, today.parent) as call:
+        logins.admit(Root(call), [Login("pg", login, roles), Login("other", {"password": "x"}, {})])
+        for values in ({"config": "old", "sync": "deleted"}, keys):
+            change = patroni_keys.Change("/pg/", (*{"sync"} - {*values},), values, {}, 30)
+            patroni.write(Root(call), [change])
+        Root(call).call("kv/put", leader)
+    file = today / "snap/db"
+    current = patroni_keys.scopes(patroni_keys.read(file))
+    assert current == {"/pg/": {**keys, "leader": ""}}
+    assert unapplied.written_keys(today, database_file.read(file).index) == {}
+    logged = unapplied.written_keys(today, 0)
+    assert {*logged} == {b"/pg/initialize", b"/pg/config", b"/pg/sync", b"/pg/leader"}
+    assert [*unapplied.written_keys(today, logged[b"/pg/config"])] == [b"/pg/leader"]
+
+    with serving(programs, past.parent) as call:
+        old = Root(call).call("kv/put", leader)["header"]["revision"]
+        patroni.write(Root(call), patroni_keys.changes({"/pg/leader": ""}, current))
+        (carried,) = logins.of_scopes(file, current)
+        logins.admit(Root(call), [carried, carried])
+    with serving(programs, past.parent) as call:
+        token = call("auth/authenticate", login)["token"]
+        assert "compacted" in call("kv/range", {**leader, "revision": old}, token)["message"]
+    assert patroni_keys.scopes(patroni_keys.read(past / "snap/db")) == {"/pg/": keys}
 
 
 def test_data_in_an_unknown_format_is_left_as_it_is(programs, former, tmp_path):

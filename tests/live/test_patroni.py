@@ -3,39 +3,32 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.clients.patroni import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
+from dev.clients.patroni import LOOP_WAIT, TTL, Pair
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import OLDEST, VERSIONS
 from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
+from tests.live.patroni_pair import (
+    CLIENTS,
+    KEY,
+    install_client_files,
+    leader_and_replica,
+    pair,
+    switch_over,
+)
+
+__all__ = ["pair"]
 
 pytestmark = pytest.mark.feature("patroni")
 
-CLIENTS = {
-    "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
-    "vip-main": {"kind": "vip-manager", "prefix": "/pg/main/"},
-}
 NEXT = {"pg-next": {"kind": "patroni", "prefix": "/pg/main/"}}
-KEY = "/pg/main/leader"
-
-
-@pytest.fixture
-def pair(nodes: Lab) -> Iterator[Pair]:
-    """Two more nodes with PostgreSQL, Patroni and vip-manager, not yet configured."""
-    try:
-        nodes.up_with_postgres(*NUMBERS)
-        yield Pair(nodes)
-    finally:
-        for number in NUMBERS:
-            nodes.remove(number)
 
 
 @pytest.mark.core
@@ -169,14 +162,6 @@ def list_with_older_patroni(pair: Pair) -> str:
     return pair.run_on_both(script)[0]
 
 
-def switch_over(pair: Pair, leader: str, candidate: str) -> None:
-    """Switch over to the candidate, which also takes the virtual IP."""
-    pair.assert_replicating(leader)
-    pair.patronictl("switchover", "--leader", leader, "--candidate", candidate, "--force")
-    pair.wait_until(lambda: pair.leader == candidate, f"switchover to {candidate}")
-    pair.wait_for_vip_on(candidate)
-
-
 def fail_over(pair: Pair, leader: str, replica: str) -> None:
     """Kill the leader's node: the replica takes over with the virtual IP, and the node returns."""
     pair.assert_replicating(leader)
@@ -194,41 +179,23 @@ def restore_etcd(stack: Stack, pair: Pair) -> None:
     stack.up()
     stack.action("backup")
     switch_over(pair, *leader_and_replica(pair))
+    leader, replica = leader_and_replica(pair)
+    pair.assert_replicating(leader)
     stack.edit(etcd_restore={"from": "latest", "number": 1})
-    assert (
-        "vip-manager: restart it on each database server if it is older than 5.0" in stack.up().text
-    )
-    pair.run_on_both("systemctl restart vip-manager")
-    seconds = pair.wait_until(
-        lambda: pair.leader is not None and pair.is_replicating, "leader and replica"
-    )
-    pair.wait_until(lambda: pair.nodes_with_vip() == [pair.leader], "the address on the leader")
-    # The restored keys name a leader too; only a switchover shows that both use etcd again.
-    switch_over(pair, *leader_and_replica(pair))
-    print(f"{seconds:.0f} s after a restore of etcd Patroni had a leader")
-
-
-def install_client_files(stack: Stack, pair: Pair, patroni: str, directory: Path) -> None:
-    """Write the client files, copy them to the nodes, and reload running programs."""
-    stack.client(patroni, directory / patroni, "--at", CERTIFICATES)
-    stack.client("vip-main", directory / "vip-main", "--at", VIP_CERTIFICATES)
-    pair.install_patroni_files(directory / patroni)
-    pair.install_vip_manager_files(directory / "vip-main")
+    pair.patronictl("pause", "--wait")
+    with pair.without_failover("a restore"):
+        advice = "vip-manager: restart it on each database server if it is older than 5.0"
+        assert advice in stack.up().text
+        pair.patronictl("resume", "--wait")
+        pair.run_on_both("systemctl restart vip-manager")
+        pair.wait_for_vip_on(leader)
+    switch_over(pair, leader, replica)
 
 
 def connect_as(stack: Stack, name: str, directory: Path, client: EtcdctlClient) -> EtcdctlClient:
     """This machine as the client `name`, with its files."""
     stack.client(name, directory)
     return replace(client, environment=stack.shell_variables(f". {directory}/etcdctl.env"))
-
-
-def leader_and_replica(pair: Pair) -> tuple[str, str]:
-    """The names of the leader and the replica."""
-    names = {f"node{number}" for number in NUMBERS}
-    leader = pair.leader
-    assert leader is not None
-    (replica,) = names - {leader}
-    return leader, replica
 
 
 def leader_key_revision(client: EtcdctlClient) -> int:

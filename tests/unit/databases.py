@@ -4,6 +4,8 @@ import hashlib
 import json
 import struct
 
+from etcd_component.shared.restore.protobuf import encode
+
 PAGE = 4096
 
 
@@ -16,7 +18,7 @@ def leaf(entries):
     return struct.pack("<QHHI", 0, 2, len(entries), 0) + elements + data
 
 
-def database(revision=7, index=9, pages=4, transaction=1, members=()):
+def database(revision=7, index=9, pages=4, transaction=1, members=(), keys=None):
     """The content of a member's `db` file."""
     meta = struct.pack("<16x4I5Q", 0xED0CDAED, 2, PAGE, 0, 2, 0, 0, pages, transaction)
     buckets = {
@@ -24,8 +26,14 @@ def database(revision=7, index=9, pages=4, transaction=1, members=()):
         b"meta": bytes(16) + leaf({b"consistent_index": struct.pack(">Q", index)}),
     }
     if members:
-        entries = {b"%x" % each["ID"]: json.dumps(each).encode() for each in members}
+        entries = {b"%x" % at: json.dumps(each).encode() for at, each in enumerate(members)}
         buckets[b"members"] = bytes(16) + leaf(entries)
+    if keys:
+        records = {
+            struct.pack(">QcQ", revision, b"_", at): encode({1: key.encode(), 5: value.encode()})
+            for at, (key, value) in enumerate(keys.items())
+        }
+        buckets[b"key"] = bytes(16) + leaf(records)
     return (2 * meta.ljust(PAGE, b"\0") + leaf(buckets)).ljust(pages * PAGE, b"\0")
 
 

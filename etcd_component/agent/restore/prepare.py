@@ -15,10 +15,19 @@ from etcd_component.agent.decide.lineage import VARIANTS
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.fence.check import lineage_of
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.scratch_etcd import NotRestorable, chown_to_etcd
-from etcd_component.agent.restore import former_cluster, kept, raft_index, root, source, survivor
+from etcd_component.agent.restore import (
+    former_cluster,
+    kept,
+    logins,
+    raft_index,
+    root,
+    source,
+    survivor,
+)
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.process import run as run_program
@@ -28,6 +37,7 @@ from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.members.version import restore_objection
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.kept_data import is_kept_name
+from etcd_component.shared.restore.login import Login
 from etcd_component.shared.restore.restoring import first_revision, over_quota
 from etcd_component.shared.restore.sources import OWN, unreadable
 from etcd_component.shared.values.times import how_old
@@ -53,6 +63,10 @@ def run(run: Run[PrepareOptions]) -> None:
     prepared = state.prepared_restore
     if prepared and state.is_switching_to_restore(number):
         _require_same_request(run, instance, state)
+        scratch = restore_progress.scratch(instance, number)
+        if (scratch / "member").exists():
+            # That of the former attempt may have expired.
+            root.keep_certificate(scratch, _secrets(run)["root"])
         say(f"{instance.name}: was switching to {prepared.source}")
         return
     # Anything else may be out of date, or not be what is wanted now.
@@ -65,6 +79,7 @@ def run(run: Run[PrepareOptions]) -> None:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, state, work)
     except Refusal:
+        files.discard(restore_progress.scratch(instance, number))
         if options.source == OWN:
             readiness.start(instance)
         raise
@@ -85,12 +100,15 @@ def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: N
         )
 
 
-def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, work: Path) -> None:
-    options, paths = run.options, instance.paths
+def _secrets(run: Run[PrepareOptions]) -> dict[str, Any]:
     try:
-        known = json.loads(run.stdin)
+        return dict(json.loads(run.stdin))
     except ValueError:
         refuse("standard input is not the JSON that is expected")
+
+
+def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, work: Path) -> None:
+    options, paths, known = run.options, instance.paths, _secrets(run)
     snapshot = _checked(_obtain(run, instance, known, work), options.quota)
     programs = paths.current / "bin"
     contents = snapshot_file.inspect(programs / "etcdutl", snapshot.file)
@@ -113,10 +131,9 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         _restore(instance, state, snapshot, options.number, first - contents.revision)
         scratch = restore_progress.scratch(instance, options.number)
         _raise_raft_index(instance, scratch, first)
+        root.keep_certificate(scratch, known["root"])
         chown_to_etcd(scratch)
-        root.set_password(
-            programs, scratch, instance.name, known["root"], work / "root", run.waits.start
-        )
+        _set_logins(run, instance, scratch, known)
     # If the record outlasted these data, the switch would take the former data for them.
     files.synchronize_tree(scratch)
     uploaded = str(Path.cwd() / options.file) if options.file else ""
@@ -128,6 +145,19 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         f"{instance.name}: {snapshot.name} is ready to be switched to: revision"
         f" {contents.revision}, {keys} keys{age}"
     )
+
+
+def _set_logins(
+    run: Run[PrepareOptions], instance: Instance, scratch: Path, known: dict[str, Any]
+) -> None:
+    """Give root and the declared users the stack's passwords. Raises NotRestorable, Refusal."""
+    programs, password = instance.paths.current / "bin", known["root"]["password"]
+    root.set_password(programs, scratch, instance.name, password, run.waits.start)
+    if declared := [Login(**each) for each in known.get("logins", ())]:
+        doing("setting the passwords of users in the restored data")
+        credentials = Credentials(json.dumps({"name": "root", "password": password}))
+        with root.session(instance, scratch, credentials, run.waits) as session:
+            logins.admit(session, declared)
 
 
 def _obtain(

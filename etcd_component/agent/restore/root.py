@@ -1,11 +1,14 @@
-"""Root's password in restored data: it becomes that of the stack, whatever it was before."""
+"""Acting as root on restored data, in a temporary etcd that no client can reach."""
 
 from __future__ import annotations
 
+import contextlib
 import secrets
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.scratch_etcd import (
     LOOPBACK,
     NotRestorable,
@@ -21,29 +24,63 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
+
+    from etcd_component.agent.etcd.session import Credentials
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.waits import Waits
 
 _PAUSE = 0.1
 _NO_ROOT = "user name not found"
 """Of etcd 3.5 to 3.7. Authentication was off then, and `pulumi up` creates root."""
+_WORK = "root"
+"""The directory beside the restored `member` with the certificate and etcd's log."""
+_FOR_EDITS = (
+    *("--heartbeat-interval=10", "--election-timeout=100"),
+    *("--quota-backend-bytes=-1", "--max-txn-ops=100000", "--max-request-bytes=67108864"),
+)
+"""It elects itself at once, and refuses nothing that the real member has accepted."""
 
 
-def set_password(
-    programs: Path, data: Path, name: str, root: Mapping[str, str], work: Path, seconds: float
-) -> None:
+def keep_certificate(data: Path, root: Mapping[str, str]) -> None:
+    """Store a `certificate` that no other etcd trusts, and its `key`, for the functions below."""
+    work = data / _WORK
+    files.discard(work)
+    files.make_directory(work, files.PRIVATE)
+    parts = {"ca.crt": "certificate", "server.crt": "certificate", "server.key": "key"}
+    for name, part in parts.items():
+        files.atomic_write(work / name, root[part], 0o600)
+    chown_to_etcd(work)
+
+
+@contextlib.contextmanager
+def session(
+    instance: Instance, data: Path, credentials: Credentials, waits: Waits
+) -> Iterator[Session]:
+    """Root's session with restored `data` that has its password. Raises NotRestorable, Refusal."""
+    work, program = data / _WORK, instance.paths.current / "bin" / "etcd"
+    tls = (
+        *("--cert-file", str(work / "server.crt"), "--key-file", str(work / "server.key")),
+        *("--trusted-ca-file", str(work / "ca.crt")),
+    )
+    with serving(program, data, instance.name, work, *tls, *_FOR_EDITS) as etcd:
+        opened, url = Session(Client(work), credentials, waits), f"https://{LOOPBACK}:{etcd.port}"
+        with contextlib.closing(opened.client.connection(url)):
+            end = time.monotonic() + waits.start
+            _retry(etcd, end, lambda: opened.log_in(url), "root cannot log in")
+            yield opened
+
+
+def set_password(programs: Path, data: Path, name: str, password: str, seconds: float) -> None:
     """Change it in `data`, those of a member `name` that does not run. Raises NotRestorable.
 
-    Without a token, etcd takes the common name of a client's certificate for the user. So it is
-    started once, alone, with a certificate that no other etcd trusts: `root` has the `certificate`,
-    its `key` and the new `password`. `work` is a directory to use.
+    Without a token, etcd takes the common name of a client's certificate for the user, so the
+    former password need not be known.
     """
     doing("setting root's password in the restored data")
-    work.mkdir(mode=0o700)
-    certificate, key = work / "root.crt", work / "root.key"
-    for path, content in ((certificate, root["certificate"]), (key, root["key"])):
-        files.atomic_write(path, content, 0o600)
-    chown_to_etcd(work)
+    work = data / _WORK
+    certificate, key = work / "server.crt", work / "server.key"
     tls = ("--cert-file", str(certificate), "--key-file", str(key))
     trust = ("--trusted-ca-file", str(certificate), "--client-cert-auth")
     # Etcdctl reads a password up to its first blank, and the gateway takes no certificate for a
@@ -57,10 +94,15 @@ def set_password(
     with serving(programs / "etcd", data, name, work, *tls) as etcd:
         context = client_context(certificate, certificate, key)
         connection = Connection(f"https://{LOOPBACK}:{etcd.port}", context)
-        _retry(etcd, end, lambda: _change(connection, first, root["password"]))
+        _retry(etcd, end, lambda: _change(connection, first, password))
 
 
-def _retry(etcd: ScratchEtcd, end: float, attempt: Callable[[], object]) -> object:
+def _retry(
+    etcd: ScratchEtcd,
+    end: float,
+    attempt: Callable[[], object],
+    problem: str = "root's password cannot be set",
+) -> object:
     """The result of the first attempt that raises no ApiError. Raises NotRestorable at `end`."""
     for _ in attempts(end - time.monotonic(), _PAUSE):
         try:
@@ -68,7 +110,7 @@ def _retry(etcd: ScratchEtcd, end: float, attempt: Callable[[], object]) -> obje
         except ApiError as error:  # noqa: PERF203
             etcd.require_running()
             reason = str(error) or type(error).__name__
-    raise NotRestorable(f"root's password cannot be set: {reason}")
+    raise NotRestorable(f"{problem}: {reason}")
 
 
 def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: str) -> bool:

@@ -14,6 +14,8 @@ from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
+from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.restore import alarms, patroni
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -24,11 +26,12 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.restore.database_file import Damaged
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.decide.node_state import NodeState, Prepared
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import PeerOptions, RestoreOptions
+    from etcd_component.agent.runtime.options import PeerOptions, RestoreOptions, SwitchOptions
 
 
 def stop(run: Run[RestoreOptions]) -> None:
@@ -54,7 +57,7 @@ def _stop(instance: Instance) -> None:
     systemd.turn_off(unit)
 
 
-def switch(run: Run[RestoreOptions]) -> None:
+def switch(run: Run[SwitchOptions]) -> None:
     """Start this member with the restored data, as a cluster of its own. Raises Refusal.
 
     If it does not start, its former data is put back, but not started: another run may succeed.
@@ -67,10 +70,12 @@ def switch(run: Run[RestoreOptions]) -> None:
     prepared = state.prepared_restore
     if prepared is None or prepared.number != number:
         refuse(f"{instance.name}: nothing is prepared for restore {number}; run `pulumi up` again")
-    markers.note_prepared_restore(paths, prepared._replace(is_switching=True))
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
+        # This precedes the record, so the next attempt prepares half-edited data anew.
+        _keep_patroni_current(run, instance, state, prepared)
+        markers.note_prepared_restore(paths, prepared._replace(is_switching=True))
         where = _set_aside(run, instance)
         files.move(restored, instance.real / "member")
     else:
@@ -96,12 +101,30 @@ def switch(run: Run[RestoreOptions]) -> None:
         )
     session = Session.of(run)
     session.choose([instance.client_url])
-    _disarm_alarms(session, instance)
+    alarms.disarm(session, instance.name)
     markers.note_restore_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
     run.result.serves = prepared.source
     say(f"{instance.name}: serves {prepared.source}, revision {prepared.revision}{where}")
+
+
+def _keep_patroni_current(
+    run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
+) -> None:
+    try:
+        patroni.keep_current(run, instance, state, prepared)
+    except (ApiError, Damaged, NotRestorable, Refusal) as error:
+        refuse(
+            Text(
+                "{name} cannot replace Patroni's old keys in {source}, so it does not serve them:"
+                " {error}. Run `pulumi up` again. To give up the restore instead, delete"
+                " {etcd_restore} and run `pulumi up`",
+                name=instance.name,
+                source=prepared.source,
+                error=error,
+            )
+        )
 
 
 def _set_aside(run: Run[RestoreOptions], instance: Instance) -> str:
@@ -186,14 +209,6 @@ def give_up(run: Run[PeerOptions], instance: Instance, state: NodeState, client:
     markers.forget_prepared_restore(instance.paths)
     files.discard(restore_progress.scratch(instance, number))
     markers.note_restore_done(instance.paths, number)
-
-
-def _disarm_alarms(session: Session, instance: Instance) -> None:
-    """Disarm the alarms of the backup, which belong to members of the past."""
-    for alarm in session.alarms():
-        body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": alarm.kind}
-        session.settle("maintenance/alarm", body)
-        say(f"{instance.name}: the alarm {alarm.kind} of the backup is disarmed")
 
 
 def reset(run: Run[RestoreOptions]) -> None:

@@ -245,7 +245,7 @@ class DefragOptions(NodeOptions):
 
 
 class CatalogOptions(DataOptions):
-    """The options of `restore-source`."""
+    """The options of `restore-source` and `restore-scopes`."""
 
     source: Annotated[str, "the name of a backup or of kept data, or latest"] = ""
 
@@ -254,6 +254,12 @@ class RestoreOptions(PeerOptions):
     """The steps of a restore."""
 
     number: Annotated[int, "the number of the restore"] = 0
+
+
+class SwitchOptions(RestoreOptions):
+    """The options of `restore-switch`."""
+
+    others: Annotated[int, "how many other members were stopped"] = 0
 
 
 class LastBackupOptions(RestoreOptions):

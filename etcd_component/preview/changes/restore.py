@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
@@ -33,6 +34,8 @@ def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterato
             source=_source(wanted, now),
             keeps=keeps,
         )
+        yield _patroni(cluster, wanted)
+        yield "other programs' locks and keys on a lease return for one TTL"
         yield from fence_warnings(previous, cluster)
         if is_formed and cluster.settings.backup:
             yield (
@@ -46,6 +49,21 @@ def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterato
             f"restore {number} is given up, and the members run with their former data; the nodes"
             " refuse that if one serves the restored data already"
         )
+
+
+def _patroni(cluster: Cluster, wanted: Restore) -> str:
+    # The nodes may be new or not asked, and the source may be too large to look into.
+    declared = {each.permission.key for each in cluster.settings.clients if each.kind == PATRONI}
+    unseen = (key for key in declared if not any(each.startswith(key) for each in wanted.scopes))
+    names = sorted([*wanted.scopes, *unseen])
+    if not names:
+        return "Patroni's keys, if there are any, are not taken back"
+    return (
+        f"Patroni's keys in {', '.join(names)} and any other scope are NOT TAKEN BACK: the current"
+        " `config` with its pause, `sync`, `initialize`, `status`, `history`, `failsafe` and"
+        " members stay, or are left to Patroni where the current data lacks them, and `leader` and"
+        " `failover` are dropped"
+    )
 
 
 def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:

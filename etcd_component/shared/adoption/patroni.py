@@ -6,10 +6,11 @@ A value may hold a password, so only names and states are taken from it. Source:
 
 from __future__ import annotations
 
-import json
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.values.json_object import json_object
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -85,10 +86,11 @@ def client_prefix(prefix: str, prefixes: Collection[str]) -> str:
 
 def _scope(prefix: str, values: Mapping[str, str], api: str) -> Scope:
     config, status, failsafe, sync = (
-        _object(values.get(prefix + name, "")) for name in ("config", "status", "failsafe", "sync")
+        json_object(values.get(prefix + name, ""))
+        for name in ("config", "status", "failsafe", "sync")
     )
     members = {
-        key.rpartition("/")[2]: _object(value)
+        key.rpartition("/")[2]: json_object(value)
         for key, value in values.items()
         if f"{key.rpartition('/')[0]}/" == prefix + MEMBERS
     }
@@ -123,11 +125,3 @@ def _scope(prefix: str, values: Mapping[str, str], api: str) -> Scope:
 
 def _slot_names(names: Iterable[object]) -> tuple[str, ...]:
     return tuple(sorted(map(slot_name, {str(name).strip() for name in names} - {"", "*"})))
-
-
-def _object(text: str) -> dict[str, Any]:
-    try:
-        value = json.loads(text)
-    except (ValueError, RecursionError):
-        return {}
-    return value if isinstance(value, dict) else {}

@@ -137,7 +137,7 @@ def test_preview_describes_the_backup_to_restore(stores, capsys):
 
 
 def test_a_node_reports_the_data_that_it_has_kept(tmp_path, capsys):
-    for name in ("member", "member.before-restore-1-x"):
+    for name in ("member", "member.before-restore-1-20261221-074121"):
         databases.write_member(tmp_path / name, revision=8)
     (tmp_path / "member.left-x").mkdir()
     entries, _ = search(capsys, "member.before-restore-1", str(tmp_path))
@@ -201,10 +201,15 @@ def test_former_data_excludes_later_restores(machine: Machine) -> None:
     machine.configure()
     instance = Instance.load(machine.paths)
     instance.real.mkdir(parents=True, exist_ok=True)
-    for name in ("member", "member.before-restore-1-x", "member.before-restore-10-x", "member.old"):
+    for name in (
+        "member",
+        "member.before-restore-1-20261221-074121",
+        "member.before-restore-10-20261221-074121",
+        "member.old",
+    ):
         (instance.real / name).mkdir()
     assert [path.name for path in restore_progress.former_data(instance, range(10))] == [
-        "member.before-restore-1-x"
+        "member.before-restore-1-20261221-074121"
     ]
 
 

@@ -1,23 +1,32 @@
 """The switch to restored data, on a member that runs."""
 
+import base64
+import contextlib
+import json
 import shutil
+from dataclasses import asdict
+from unittest.mock import MagicMock
 
 import pytest
 
+from etcd_component.agent.decide.current_scopes import Reading
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.restore import steps
+from etcd_component.agent.restore import current, root, steps
 from etcd_component.agent.runtime import markers
+from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
+from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 
 SWITCH = "restore-switch --number 1"
+RESTORED = databases.database()
 
 
 @pytest.fixture
 def database(joined):
     """The member's file. Restored data is prepared beside it."""
     shutil.copytree(joined.data / "member", joined.data / "restore-1/member")
-    joined.write(joined.data / "restore-1/member/snap/db", "restored")
+    databases.write_member(joined.data / "restore-1/member")
     joined.write(joined.data / "member/snap/db", "former")
     markers.note_prepared_restore(joined.paths, Prepared(1, "a backup", 7, 0))
     return joined.data / "member/snap/db"
@@ -30,7 +39,7 @@ def test_a_member_that_does_not_start_gets_its_former_data_back(joined, etcd, da
     assert (database.read_text(), etcd.state.restore_done) == ("former", 0)
     etcd.crashing.clear()
     joined.run(SWITCH)
-    assert (database.read_text(), etcd.state.restore_done) == ("restored", 1)
+    assert (database.read_bytes(), etcd.state.restore_done) == (RESTORED, 1)
 
 
 def test_a_repeated_switch_does_not_set_the_restored_data_aside(joined, etcd, database):
@@ -39,7 +48,7 @@ def test_a_repeated_switch_does_not_set_the_restored_data_aside(joined, etcd, da
         joined.run(SWITCH)
     etcd.password = "desired"
     joined.run(SWITCH)
-    assert (database.read_text(), etcd.changes) == ("restored", ["stop", "start"])
+    assert (database.read_bytes(), etcd.changes) == (RESTORED, ["stop", "start"])
     assert [file.read_text() for file in joined.data.glob("member.*/snap/db")] == ["former"]
 
 
@@ -47,4 +56,60 @@ def test_former_data_stays_in_place_if_the_switch_had_moved_nothing(etcd, databa
     assert steps._put_back(etcd.instance, 1)
     assert etcd.state.has_joined
     assert database.read_text() == "former"
-    assert (etcd.data / "restore-1/member/snap/db").read_text() == "restored"
+    assert (etcd.data / "restore-1/member/snap/db").read_bytes() == RESTORED
+
+
+def scope(config):
+    return {"/pg/initialize": "7589012345678901234", "/pg/leader": "db0", "/pg/config": config}
+
+
+@pytest.fixture
+def edits(joined, database, monkeypatch):
+    """What the temporary etcd is asked, if the restored and the former data have a scope."""
+    databases.write_member(joined.data / "restore-1/member", keys=scope("past"))
+    databases.write_member(
+        joined.data / "member",
+        keys=scope("own"),
+        members=[{"id": 1, "name": "etcd-1", "peerURLs": ["a"]}],
+    )
+    session = MagicMock()
+    monkeypatch.setattr(root, "session", lambda *_: contextlib.nullcontext(session))
+    return session.call
+
+
+def written_config(edits):
+    operations = edits.call_args_list[0].args[1]["success"]
+    puts = [each["request_put"] for each in operations if "request_put" in each]
+    values = {base64.b64decode(put["key"]): base64.b64decode(put["value"]) for put in puts}
+    return values.get(b"/pg/config")
+
+
+def test_the_newer_keys_of_another_member_are_written_and_not_printed(joined, edits, capsys):
+    newer = Reading("etcd-2", 1, [1], revision=8, scopes={"/pg/": {"config": "secret"}})
+    joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
+    assert (joined.data / "restore-1/readings.json").stat().st_mode & 0o777 == 0o600
+    joined.run(SWITCH)
+    assert written_config(edits) == b"secret"
+    assert "secret" not in capsys.readouterr().out
+    joined.run("restore-receive --number 1", "[]")
+    assert not (joined.data / "restore-1").exists()
+
+
+def test_an_interrupted_switch_reads_the_data_that_it_has_set_aside(joined, edits):
+    (joined.data / "member").rename(joined.data / "member.before-restore-1-20261221-074121")
+    joined.run(SWITCH)
+    assert written_config(edits) == b"own"
+
+
+def test_the_config_of_a_member_that_missed_a_restore_is_left_out(joined, edits, monkeypatch):
+    monkeypatch.setattr(current, "record", MagicMock(fenced=lambda *_: True))
+    joined.run(SWITCH)
+    assert written_config(edits) is None
+
+
+def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits, database):
+    edits.side_effect, former = ApiError("it fails"), database.read_bytes()
+    with pytest.raises(Refusal, match="cannot replace Patroni's old keys"):
+        joined.run(SWITCH)
+    assert (database.read_bytes(), etcd.changes) == (former, ["stop"])
+    assert not etcd.state.is_switching_to_restore(1)

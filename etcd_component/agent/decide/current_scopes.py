@@ -1,0 +1,80 @@
+"""Which of the stopped members has Patroni's current keys. Any of them may have fallen behind."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from etcd_component.shared.restore.patroni_keys import DECISIVE
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from etcd_component.shared.restore.patroni_keys import Scopes
+
+
+@dataclass(frozen=True)
+class Reading:
+    """What a stopped member has of Patroni. It has only a name if its data cannot be read."""
+
+    name: str
+    member: int = 0
+    """Its ID, which like the next two fields is as its own database has it."""
+    voters: Sequence[int] = ()
+    learners: Sequence[int] = ()
+    restored: int = 0
+    """The number of its last restore."""
+    revision: int = 0
+    index: int = 0
+    """Of the last Raft entry that its database has."""
+    unapplied: Mapping[str, int] = field(default_factory=dict)
+    """The keys that later entries of its WAL write, each with the index of the last one."""
+    scopes: Scopes = field(default_factory=dict, repr=False)
+    logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
+    """The fields of a `Login` for each user that may write to a scope."""
+
+
+class Current(NamedTuple):
+    """The reading to use."""
+
+    reading: Reading
+    is_confirmed: bool
+    """Whether most voters were read, so that no committed write can have been missed."""
+    doubtful: tuple[str, ...]
+    """The keys that were taken out of it, because a WAL may have a newer value."""
+
+
+def choose(readings: Sequence[Reading], expected: int, source_revision: int) -> Current | None:
+    """The newest data; None if there is none, or reason to believe that it is outdated.
+
+    `expected` is the number of members that should have sent a reading.
+    """
+    readable = [each for each in readings if each.voters]
+    if not readable:
+        return None
+
+    def cluster_of(reading: Reading) -> list[Reading]:
+        listed = {*reading.voters, *reading.learners}
+        return [each for each in readable if each is reading or each.member in listed]
+
+    def rank(reading: Reading) -> tuple[int, ...]:
+        # The revision of a member that missed a restore, or was restored by hand, means nothing.
+        cluster = cluster_of(reading)
+        return max(each.restored for each in cluster), len(cluster), reading.revision, reading.index
+
+    newest = max(readable, key=rank)
+    cluster = cluster_of(newest)
+    is_confirmed = 2 * sum(each.member in newest.voters for each in cluster) > len(newest.voters)
+    if not is_confirmed and (len(readings) < expected or newest.revision < source_revision):
+        return None
+    # Only etcd could tell whether such an entry was committed, and permitted.
+    later = {key for each in cluster for key, at in each.unapplied.items() if at > newest.index}
+    doubtful = later & {prefix + name for prefix in newest.scopes for name in DECISIVE}
+    scopes = {prefix: _without(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()}
+    return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
+
+
+def _without(doubtful: set[str], prefix: str, keys: Mapping[str, str]) -> dict[str, str]:
+    sure = {name: value for name, value in keys.items() if prefix + name not in doubtful}
+    # An empty value still keeps an empty server from creating a new database.
+    return {**sure, "initialize": ""} if f"{prefix}initialize" in doubtful else sure

@@ -1,0 +1,95 @@
+"""`restore-read`, `restore-receive`: Patroni's keys in the data that a restore replaces.
+
+The program passes the readings of the stopped members to the seed. They may hold passwords, so
+these commands are no steps of an update, whose input and output would be in the state.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.current_scopes import Reading
+from etcd_component.agent.etcd import unapplied
+from etcd_component.agent.fence import record
+from etcd_component.agent.restore import kept, logins
+from etcd_component.agent.runtime import node_state, restore_progress
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.members import parse_members
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import print_json, say
+from etcd_component.shared.restore import database_file, patroni_keys
+from etcd_component.shared.values.json_object import json_object
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RestoreOptions
+
+_READINGS = "readings.json"
+
+
+def send(run: Run[RestoreOptions]) -> None:
+    """Print this member's reading as JSON."""
+    instance = Instance.load(run.paths)
+    # The error of a broken connection quotes the first line, so that must not be the reading.
+    say(f"{instance.name}: reads Patroni's keys")
+    print_json({"reading": asdict(read(instance, node_state.read(run.paths), run.options.number))})
+
+
+def receive(run: Run[RestoreOptions]) -> None:
+    """Keep the readings on standard input beside the restored data, with which they are deleted."""
+    readings = run.stdin.encode()
+    scratch = restore_progress.scratch(Instance.load(run.paths), run.options.number)
+    if scratch.is_dir():
+        files.remove(scratch / _READINGS)
+        with files.writing_large(scratch / _READINGS) as file:
+            file.write(readings)
+
+
+def received(instance: Instance, number: int) -> list[Reading]:
+    """The readings of the other members; none if they have not arrived whole."""
+    text = files.read_text(restore_progress.scratch(instance, number) / _READINGS)
+    try:
+        return [Reading(**each) for each in json.loads(text)]
+    except (ValueError, TypeError):
+        return []
+
+
+def read(instance: Instance, state: NodeState, number: int) -> Reading:
+    """What this member had when it stopped for a restore."""
+    if record.fenced(instance, state):
+        return Reading(instance.name)
+    member = instance.real / "member"
+    try:
+        if not member.exists():
+            # An interrupted switch may have set it aside.
+            copies = restore_progress.former_data(instance, range(number, number + 1))
+            member = max(copies, default=member)
+        return _of_data(instance, state, member)
+    except (database_file.Damaged, OSError, ApiError):
+        return Reading(instance.name)
+
+
+def _of_data(instance: Instance, state: NodeState, member: Path) -> Reading:
+    file = kept.database(member)
+    database, scopes = database_file.read(file), patroni_keys.scopes(patroni_keys.read(file))
+    listed = parse_members([*map(json_object, database_file.values(file, b"members"))])
+    own = (each.id for each in listed if each.name == instance.name or instance.own_among([each]))
+    later = unapplied.written_keys(member, database.index)
+    return Reading(
+        instance.name,
+        member=next(own, 0),
+        voters=[each.id for each in listed if not each.is_learner],
+        learners=[each.id for each in listed if each.is_learner],
+        restored=state.restore_done,
+        revision=database.revision,
+        index=database.index,
+        unapplied={patroni_keys.text(key): index for key, index in later.items()},
+        scopes=scopes,
+        logins=[*map(asdict, logins.of_scopes(file, scopes))],
+    )

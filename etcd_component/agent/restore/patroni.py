@@ -1,0 +1,101 @@
+"""Replacing Patroni's keys in restored data by the current ones, before any client can read it."""
+
+from __future__ import annotations
+
+import base64
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.decide import current_scopes
+from etcd_component.agent.etcd.session import Credentials
+from etcd_component.agent.restore import alarms, current, kept, logins, root
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, say, warn
+from etcd_component.shared.restore import patroni_keys
+from etcd_component.shared.restore.login import Login
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.decide.current_scopes import Current
+    from etcd_component.agent.decide.node_state import NodeState, Prepared
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import SwitchOptions
+    from etcd_component.shared.restore.patroni_keys import Change
+
+
+def keep_current(
+    run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
+) -> None:
+    """All members must have stopped. Raises ApiError, Damaged, NotRestorable, OSError, Refusal."""
+    doing("putting Patroni's current keys into the restored data")
+    number = prepared.number
+    scratch = restore_progress.scratch(instance, number)
+    readings = [current.read(instance, state, number), *current.received(instance, number)]
+    chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
+    restored = patroni_keys.read(kept.database(scratch / "member"))
+    changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
+    if not changes:
+        return
+    with root.session(instance, scratch, Credentials(run.stdin), run.waits) as session:
+        alarms.disarm(session, instance.name)
+        write(session, changes)
+        if chosen:
+            logins.admit(session, (Login(**each) for each in chosen.reading.logins))
+    files.synchronize_tree(scratch)
+    _report(instance.name, changes, chosen)
+
+
+def write(session: Session, changes: Sequence[Change]) -> None:
+    """Apply the changes, and compact, so that no read or watch gets an old value.
+
+    Raises ApiError.
+    """
+    for change in changes:
+        lease = session.call("lease/grant", {"TTL": change.ttl})["ID"] if change.leased else 0
+        answer = session.call("kv/txn", {"success": _operations(change, lease)})
+    session.call("kv/compaction", {"revision": answer["header"]["revision"]})
+
+
+def _operations(change: Change, lease: int) -> list[dict[str, Any]]:
+    def key(name: str) -> dict[str, str]:
+        return {"key": _encoded(change.prefix + name)}
+
+    return [
+        *({"request_delete_range": key(name)} for name in change.deleted),
+        *(
+            {"request_put": {**key(name), "value": _encoded(value), "lease": holder}}
+            for values, holder in ((change.lasting, 0), (change.leased, lease))
+            for name, value in values.items()
+        ),
+    ]
+
+
+def _encoded(text: str) -> str:
+    return base64.b64encode(text.encode(errors="surrogateescape")).decode()
+
+
+def _report(name: str, changes: Sequence[Change], chosen: Current | None) -> None:
+    known = sorted(chosen.reading.scopes) if chosen else []
+    if unknown := [change.prefix for change in changes if change.prefix not in known]:
+        warn(
+            f"{name}: Patroni's keys in {', '.join(unknown)} were left out, because no current"
+            " ones are known. Its leader writes them again, `config` from its own copy"
+        )
+    if not (chosen and known):
+        return
+    origin = f"{name}: Patroni's keys in {', '.join(known)} are as {chosen.reading.name} had them"
+    if chosen.is_confirmed:
+        say(f"{origin} last, without `leader` and `failover`")
+    else:
+        warn(
+            f"{origin} last. Too few voters are left to confirm that they are current, so check"
+            " `patronictl show-config`"
+        )
+    if chosen.doubtful:
+        warn(
+            f"{name}: the members stopped in the middle of a write to {', '.join(chosen.doubtful)},"
+            " so Patroni's leader writes that again. Check `patronictl show-config`"
+        )

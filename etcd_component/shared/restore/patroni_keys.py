@@ -1,0 +1,138 @@
+"""Which keys are Patroni's, and what a restore does with each.
+
+Patroni takes its keys for the present. A replica that `leader` names promotes itself without an
+election, an old `config` ends a pause, and an old `sync` admits a replica that lacks commits. So
+none of them is taken from the source of a restore. See `patroni/ha.py`.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.values.json_object import json_object
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    Scopes = Mapping[str, Mapping[str, str]]
+    """By prefix, such as /service/main/, the values by the rest of their keys."""
+
+DECISIVE = ("config", "sync", "initialize")
+"""These do harm if they lack even the last write."""
+_LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
+_STEERING = ("leader", "failover")
+"""Never written, because either would decide an election."""
+_NAMES = (*_LASTING, *_STEERING)
+_ENDINGS = tuple(f"/{name}".encode() for name in _NAMES)
+_MEMBERS = "members/"
+_FIELDS = {
+    "config": {"loop_wait", "retry_timeout", "postgresql", "pause", "synchronous_mode"},
+    "status": {"optime"},
+    "sync": {"sync_standby"},
+}
+_PATTERNS = {
+    "initialize": r"(\d{10,20})?",
+    "optime/leader": r"\d+",
+    "history": r'\[\[\d+, ?\d+, ?".*',
+    "failsafe": r'\{.*/patroni"\}',
+}
+_SYSTEM_ID = r"[5-9][0-9]{18}|1[0-9]{19}"
+"""Its upper 32 bits are the time of `initdb`, so it is larger than a timestamp of any unit."""
+_DEFAULT_TTL = 30
+
+
+@dataclass(frozen=True)
+class Change:
+    """What becomes of one scope, or one Citus group, in restored data. Names follow the prefix."""
+
+    prefix: str
+    deleted: tuple[str, ...]
+    lasting: Mapping[str, str] = field(repr=False)
+    leased: Mapping[str, str] = field(repr=False)
+    """The current members. Without them the primary would drop their replication slots, and a
+    replica might not ask the primary before it promotes itself."""
+    ttl: int
+
+
+def read(database: Path) -> dict[str, str]:
+    """The keys that are named like Patroni's. Values may hold passwords.
+
+    Raises Damaged, OSError.
+    """
+    found = database_file.keys(database, lambda key: key.endswith(_ENDINGS) or b"/members/" in key)
+    return {text(key): text(value) for key, value in found.items()}
+
+
+def prefixes_in(database: Path) -> set[str]:
+    """The prefixes of the scopes in a file; none if it cannot be read."""
+    try:
+        return {*scopes(read(database))}
+    except (database_file.Damaged, OSError):
+        return set()
+
+
+def text(content: bytes) -> str:
+    """A key or a value as a text, from which the same bytes can be encoded again."""
+    return content.decode(errors="surrogateescape")
+
+
+def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """The scopes that their values prove. Other programs have keys of the same names."""
+    return {prefix: keys for prefix, keys in _by_prefix(values).items() if _is_proven(keys)}
+
+
+def changes(restored: Mapping[str, str], current: Scopes) -> list[Change]:
+    """A change for each scope that is in the restored keys or in the current data."""
+    past = _by_prefix(restored)
+    return [
+        _change(prefix, past.get(prefix, {}), current.get(prefix))
+        for prefix in sorted({*scopes(restored), *current})
+    ]
+
+
+def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str] | None) -> Change:
+    if current is None:
+        # A server with another system ID would exit, and without the key an empty server would
+        # create a new database. An empty value causes neither, and the leader fills it in.
+        current = {"initialize": ""} if "initialize" in past else {}
+    lasting = {name: value for name, value in current.items() if name in _LASTING}
+    leased = {name: value for name, value in current.items() if name.startswith(_MEMBERS)}
+    ttl = str(json_object(current.get("config", "")).get("ttl"))
+    return Change(
+        prefix,
+        tuple(sorted(past.keys() - lasting.keys() - leased.keys())),
+        lasting,
+        leased,
+        int(ttl) if re.fullmatch("[1-9][0-9]{0,5}", ttl) else _DEFAULT_TTL,
+    )
+
+
+def _by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """A key such as /a/members/sync is listed below both prefixes that it may have."""
+    found: dict[str, dict[str, str]] = {}
+    for key, value in values.items():
+        for name in (*_NAMES, _MEMBERS + key.rpartition("/")[2]):
+            if key.startswith("/") and key[1:].endswith(f"/{name}"):
+                found.setdefault(key.removesuffix(name), {})[name] = value
+    return found
+
+
+def _is_proven(keys: Mapping[str, str]) -> bool:
+    """It takes a member, a system ID of PostgreSQL, or two other values in Patroni's format."""
+    signs = [fields & json_object(keys.get(name, "")).keys() for name, fields in _FIELDS.items()]
+    matches = [re.fullmatch(_PATTERNS[name], keys[name]) for name in _PATTERNS.keys() & keys]
+    return (
+        any(_is_member(value) for name, value in keys.items() if name.startswith(_MEMBERS))
+        or bool(re.fullmatch(_SYSTEM_ID, keys.get("initialize", "")))
+        or sum(map(bool, [*signs, *matches])) > 1
+    )
+
+
+def _is_member(value: str) -> bool:
+    member = json_object(value)
+    has_database = str(member.get("conn_url")).startswith("postgres") and "state" in member
+    return has_database or str(member.get("api_url")).endswith("/patroni")

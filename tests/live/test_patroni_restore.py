@@ -1,0 +1,170 @@
+"""A restore of etcd under a real Patroni, with a backup from the time of another primary."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from dev.clients.rows import writing_rows
+from dev.nodes.inspection import FIRST, shell
+from tests.live.conftest import inventory
+from tests.live.hosts import write_hosts
+from tests.live.patroni_pair import (
+    CLIENTS,
+    KEY,
+    install_client_files,
+    leader_and_replica,
+    pair,
+    switch_over,
+)
+
+pytestmark = pytest.mark.feature("patroni", "restore")
+
+__all__ = ["pair"]
+
+VARIABLES = {"etcd_clients": CLIENTS, "etcd_backup": True}
+SECRET = "a-password-in-the-config"
+LOST = {"etcd_lost": True}
+
+
+@pytest.fixture
+def stack(pair, project, connect, tmp_path):
+    """A cluster whose backup, and the file `old.db`, name the replica as the leader."""
+    stack = project.running(inventory(pair.lab, 3, **VARIABLES))
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    pair.start(loop_wait=2, synchronous_mode=True)
+    wait_for_standby(pair)
+    connect(stack)("put", "/app/leader", "old")
+    shell(pair.lab, FIRST, "etcd-node backup")
+    connect(stack)("snapshot", "save", str(tmp_path / "old.db"))
+    connect(stack)("put", "/app/leader", "new")
+    switch_over(pair, *leader_and_replica(pair))
+    wait_for_standby(pair)
+    return stack
+
+
+def wait_for_standby(pair):
+    pair.wait_until(lambda: "Sync Standby" in pair.members_in_etcd(), "synchronous standby")
+
+
+def configure(pair, *settings):
+    pair.patronictl("edit-config", "--force", *(f"--set={each}" for each in settings))
+
+
+def value(client, key):
+    return client("get", key, "--print-value-only")
+
+
+def assert_locked_by(pair, client, leader):
+    pair.wait_until(lambda: value(client, KEY), "leader key")
+    assert value(client, KEY) == leader
+
+
+@pytest.mark.core
+def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
+    pair, nodes, stack, connect
+):
+    """The member that restores has missed the pause, so it must get it from the others."""
+    leader, former = leader_and_replica(pair)
+    shell(nodes, FIRST, "systemctl stop etcd && rm -r /data/etcd/member/wal")
+    configure(pair, "synchronous_mode=false", f"note={SECRET}")
+    pair.wait_until(lambda: not pair.sql("show synchronous_standby_names"), "asynchronous commits")
+    tag = "echo 'tags: {nofailover: true}' >/etc/patroni/tags.yml; systemctl reload patroni"
+    shell(nodes, nodes.naming.number(former), tag)
+    pair.patronictl("pause", "--wait")
+    config = value(connect(stack), "/pg/main/config")
+
+    with writing_rows(pair) as rows, pair.without_failover("a restore"):
+        nodes.cut(former, leader)
+        stack.edit(etcd_restore={"from": "latest", "number": 1})
+        previewed, restored = stack.save_plan().text, stack.up().text
+        client = connect(stack)
+        assert_locked_by(pair, client, leader)
+        nodes.heal(former)
+        pair.patronictl("resume", "--wait")
+
+    assert {*rows.values()} == {leader}
+    assert "Patroni's keys in /pg/main/ and any other scope are NOT TAKEN BACK" in previewed
+    first = client.json("get", "/pg/main/config")["kvs"][0]["mod_revision"] - 1
+    assert client("get", "/pg/main/config", "--print-value-only", f"--rev={first}") == config
+    edited = client.json("get", "/pg/main/initialize")["kvs"][0]["mod_revision"]
+    assert client("get", KEY, f"--rev={edited}") == ""
+    assert "compacted" in client.run("get", KEY, f"--rev={edited - 1}").stderr
+    assert value(client, "/app/leader") == "old"
+    state = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
+    assert not any(SECRET in text for text in (previewed, restored, state))
+    assert shell(nodes, FIRST, "find /data/etcd -name 'restore-*'") == ""
+
+
+@pytest.mark.slow
+def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoing(
+    pair, stack, connect
+):
+    """Patroni's user is not declared, and newer than the backup."""
+    client = connect(stack)
+    client("user", "add", "later:of-the-lab")
+    client("role", "add", "later")
+    client("role", "grant-permission", "later", "readwrite", "/pg/main/", "--prefix")
+    client("user", "grant-role", "later", "later")
+    login = "etcd3: {username: later, password: of-the-lab}"
+    pair.run_on_both(f"echo '{login}' >/etc/patroni/user.yml; systemctl reload patroni")
+    # With this the primary runs on, however long the outage is on a busy machine.
+    configure(pair, "failsafe_mode=true")
+    pair.wait_until(lambda: value(client, "/pg/main/failsafe"), "failsafe key")
+
+    for number, source, expected in ((1, "latest", "old"), (2, "member.before-restore-1", "new")):
+        if number == 2:
+            switch_over(pair, *leader_and_replica(pair))
+            wait_for_standby(pair)
+        leader, sync = pair.leader, value(client, "/pg/main/sync")
+        with writing_rows(pair) as rows, pair.without_failover(f"a restore from {source}"):
+            stack.edit(etcd_restore={"from": source, "number": number})
+            stack.up()
+            assert_locked_by(pair, client, leader)
+            wait_for_standby(pair)
+        assert {*rows.values()} == {leader}
+        edited = client.json("get", "/pg/main/initialize")["kvs"][0]["mod_revision"]
+        assert client("get", "/pg/main/sync", "--print-value-only", f"--rev={edited}") == sync
+        assert value(client, "/app/leader") == expected
+        pair.run_on_both("systemctl restart vip-manager")
+
+
+@pytest.mark.slow
+def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(pair, nodes, stack, connect):
+    configure(pair, "maximum_lag_on_failover=7000000")
+    with writing_rows(pair):
+        nodes.kill(FIRST)
+        nodes.kill(FIRST + 1)
+        pair.wait_until(lambda: pair.leader is None, "demotion")
+        restore = {"from": "etcd-3", "number": 1}
+        write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}}, etcd_restore=restore, **VARIABLES)
+        assert "Too few voters are left to confirm" in stack.up().text
+        pair.wait_until(lambda: pair.is_replicating, "a leader and a replica")
+    assert "by acquiring session lock" in pair.journals(200)
+    assert "7000000" in value(connect(stack), "/pg/main/config")
+
+
+@pytest.mark.slow
+def test_a_paused_primary_outlasts_a_restore_onto_new_machines(
+    pair, nodes, stack, connect, tmp_path
+):
+    leader, system = pair.leader, value(connect(stack), "/pg/main/initialize")
+    pair.patronictl("pause", "--wait")
+    before = [(each.role, each.started, each.timeline) for each in pair.members()]
+    with writing_rows(pair) as rows:
+        for number in (FIRST, FIRST + 1, FIRST + 2):
+            nodes.kill(number)
+            nodes.wipe(number)
+            nodes.start(number)
+        stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": 1})
+        assert "Patroni's keys in /pg/main/ were left out" in stack.up().text
+        client = connect(stack)
+        assert_locked_by(pair, client, leader)
+        pair.wait_until(lambda: value(client, "/pg/main/config"), "config")
+        assert json.loads(value(client, "/pg/main/config"))["pause"]
+        assert value(client, "/pg/main/initialize") == system
+        pair.patronictl("resume", "--wait")
+        wait_for_standby(pair)
+    assert {*rows.values()} == {leader}
+    assert [(each.role, each.started, each.timeline) for each in pair.members()] == before

@@ -1,0 +1,48 @@
+"""Whose keys of Patroni outlast a restore."""
+
+import pytest
+
+from etcd_component.agent.decide.current_scopes import Reading, choose
+
+KEYS = {"config": "c", "sync": "s", "status": "t", "initialize": "i"}
+EMPTY = Reading("new")
+
+
+def member(number, at=10, voters=(1, 2, 3), **more):
+    scopes = {"/pg/": KEYS}
+    return Reading(str(number), number, voters, revision=at, index=at, scopes=scopes, **more)
+
+
+@pytest.mark.parametrize(
+    ("readings", "is_confirmed"),
+    [
+        pytest.param([member(1, 5), member(2), EMPTY], True, id="the seed lags"),
+        pytest.param([member(1, 5), member(2)], True, id="one is not read"),
+        pytest.param([EMPTY, member(2), EMPTY], False, id="one survives"),
+        pytest.param([member(2, learners=[4]), member(4, 9), EMPTY], False, id="a learner"),
+        pytest.param([member(1, 99, [1]), member(2), member(3)], True, id="one is split off"),
+        pytest.param(
+            [member(7, 99, [7, 8]), member(8, 99, [7, 8]), member(2, 20, [2], restored=1)],
+            True,
+            id="restored",
+        ),
+    ],
+)
+def test_the_newest_member_of_the_cluster_that_served_is_chosen(readings, is_confirmed):
+    chosen = choose(readings, 3, 10)
+    assert (chosen.reading.name, chosen.is_confirmed) == ("2", is_confirmed)
+
+
+def test_a_minority_is_not_trusted_if_newer_data_exists_or_was_not_read():
+    assert choose([EMPTY], 1, 1) is None
+    assert choose([member(1)], 1, 11) is None
+    assert choose([member(1)], 3, 1) is None
+    # The snapshot of another cluster may have any revision.
+    assert choose([member(1), member(2)], 2, 11)
+
+
+def test_a_decisive_key_is_left_out_if_only_a_wal_has_its_last_write():
+    later = {"/pg/sync": 10, "/pg/config": 11, "/pg/status": 12, "/pg/initialize": 13}
+    chosen = choose([member(1), member(2, 9, unapplied=later)], 2, 1)
+    assert chosen.reading.scopes == {"/pg/": {"sync": "s", "status": "t", "initialize": ""}}
+    assert chosen.doubtful == ("/pg/config", "/pg/initialize")

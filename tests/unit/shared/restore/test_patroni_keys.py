@@ -1,0 +1,62 @@
+"""Which keys a restore takes for Patroni's, and what becomes of them."""
+
+import pytest
+
+from etcd_component.shared.restore.patroni_keys import changes, scopes
+
+MEMBER = '{"conn_url": "postgres://db/postgres", "state": "running"}'
+LASTING = {
+    "initialize": "7589012345678901234",
+    "config": '{"ttl": 60, "loop_wait": 10}',
+    "sync": '{"leader": "db0", "sync_standby": "db1"}',
+    "status": '{"optime": 5}',
+    "optime/leader": "5",
+    "history": '[[1,5,"no recovery target specified"]]',
+    "failsafe": '{"db0":"http://db0:8008/patroni"}',
+}
+ALL = {**LASTING, "leader": "db0", "failover": '{"member": "db1"}', "members/sync": MEMBER}
+
+
+def below(prefix, keys):
+    return {prefix + name: value for name, value in keys.items()}
+
+
+@pytest.mark.parametrize("prefix", ["/main/", "/a/b/main/", "/service/citus/1/", "/pg/members/"])
+def test_a_scope_is_found_in_any_namespace_without_the_keys_of_others(prefix):
+    others = {"note": "x", "app/leader": "x", "members/a/b": "x"}
+    assert scopes(below(prefix, ALL | others)) == {prefix: ALL}
+
+
+@pytest.mark.parametrize(
+    "names",
+    ["initialize", "members/sync", "config sync", "status history", "failsafe optime/leader"],
+)
+def test_the_remains_of_a_scope_prove_it(names):
+    assert [*scopes({f"/pg/{name}": ALL[name] for name in names.split()})] == ["/pg/"]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"initialize": "true", "config": '{"pause": true}'},
+        {"initialize": "1798000000000000000", "config": '{"ttl": 5}'},
+        {"members/a": '{"api_url": "http://a", "conn_url": "mysql://a", "state": "up"}'},
+        {"members/a": "[" * 5000, "status": "\udcff"},
+    ],
+)
+def test_keys_that_are_only_named_alike_are_restored(keys):
+    assert changes(below("/app/", {"leader": "a", **keys}), {}) == []
+
+
+@pytest.mark.parametrize(("past", "deleted"), [(ALL, ("failover", "leader")), ({}, ())])
+def test_current_keys_stay_except_those_that_decide_an_election(past, deleted):
+    (change,) = changes(below("/pg/", dict.fromkeys(past, "old")), {"/pg/": ALL})
+    assert (change.deleted, change.lasting) == (deleted, LASTING)
+    assert (change.leased, change.ttl) == ({"members/sync": MEMBER}, 60)
+
+
+def test_each_scope_is_decided_alone_and_no_old_key_returns():
+    past = below("/pg/0/", ALL) | below("/pg/1/", ALL)
+    known, unknown = changes(past, {"/pg/0/": {"config": "new"}})
+    assert ({*known.deleted}, known.lasting) == ({*ALL} - {"config"}, {"config": "new"})
+    assert ({*unknown.deleted}, unknown.lasting) == ({*ALL} - {"initialize"}, {"initialize": ""})
