@@ -22,6 +22,7 @@ from etcd_component.status.links import unreliable_voters
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.mount_findings import with_mounts
+from etcd_component.status.refused_edits import with_refusals
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
 from etcd_component.status.sides import sides_of
@@ -85,7 +86,13 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(with_split(sides, rows, admitted(situation, rows, causes_first(rows, found)))),
+        tuple(
+            with_split(
+                sides,
+                rows,
+                with_refusals(observation, admitted(situation, rows, causes_first(rows, found))),
+            )
+        ),
         backups,
         observation.status.alarms,
         situation,

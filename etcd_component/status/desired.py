@@ -79,6 +79,10 @@ class DesiredMember:
     is_changing: bool = False
     """Whether an unfinished update or destroy lets it join, rejoin, move or leave."""
     is_adopted: bool = False
+    quota: int = 0
+    """What the last update wanted for its present data, in bytes; 0 if that is unknown."""
+    awaits_preflight: bool = False
+    """Whether an update has reached its machine, but has not claimed it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,6 +294,8 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         is_installed=applied.claim is not None,
         is_changing=bool(applied.rollout is None or is_rejoining or is_moving),
         is_adopted=applied.knows_adoption_finished,
+        quota=0 if record.restoring else int(declared.quota),
+        awaits_preflight=applied.has_agent and applied.claim is None,
     )
 
 

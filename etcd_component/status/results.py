@@ -130,6 +130,8 @@ class Observation:
     """Seconds since 1970."""
     former: Mapping[FormerMember, ObservedMember] = field(default_factory=dict)
     """The members that a restore left behind, and that answer."""
+    refusals: Mapping[str, str] = field(default_factory=dict)
+    """By instance, the message with which its node has refused a step of the last update."""
 
     @property
     def inspected(self) -> dict[str, Facts]:

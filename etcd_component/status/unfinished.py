@@ -17,11 +17,11 @@ from etcd_component.advice.remedy import (
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan import erased_members
-from etcd_component.shared.members import version
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.desired import DesiredCluster
+from etcd_component.status.refused_edits import correction
 from etcd_component.status.results import Finding, Observation, RemedyKind, Row
 
 _OF_FILES = frozenset({
@@ -136,26 +136,11 @@ def _update(
         )
     elif lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
         remedy = by_hand(Action.REFER, f"first follow the advice for {lost.member}")
-    elif other_version := _for_refused_version(rows):
-        remedy = other_version
+    elif corrected := correction(rows):
+        remedy = corrected
     else:
         remedy = Remedy("run {up} to finish it", up=UP)
     return Finding(key_of(operation), problem, remedy, way_back=_way_back(operation, situation))
-
-
-def _for_refused_version(rows: tuple[Row, ...]) -> Remedy | None:
-    """The state has the version of the last update, even if the nodes have refused it."""
-    voters = [row for row in rows if row.observed.is_voter and row.observed.version]
-    survey = version.Survey(tuple(row.observed for row in voters))
-    for row in voters:
-        running, wanted = row.observed.version, row.declared.version if row.declared else ""
-        if not (wanted and version.is_change(running, wanted)):
-            continue
-        change = version.Change(row.name, running, wanted, survey)
-        found = version.skip_objection(change.begin, change.desired) or version.objection(change)
-        if found:
-            return Remedy("{problem}: {fix}", problem=found.problem, fix=found.fix)
-    return None
 
 
 def _way_back(operation: Operation, situation: Situation) -> Remedy:

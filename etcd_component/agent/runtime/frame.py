@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import gc
 import importlib
 import os
@@ -105,6 +106,8 @@ class Program(NamedTuple):
     """Raises Refusal if a command that changes a claimed machine lacks a disk."""
     explain: str = ""
     """The function that puts the cause before a step's symptom, in the same format."""
+    around: Callable[[Run[Any]], contextlib.AbstractContextManager[Any]] = contextlib.nullcontext
+    """The context in which the function of an authorized command runs."""
 
 
 @dataclass(frozen=True)
@@ -228,7 +231,8 @@ def _execute(run: Run[Options]) -> None:
     else:
         if command.limit and command.claimed:
             run.program.require_disks(run)
-        function(run)
+        with run.program.around(run):
+            function(run)
     signal.alarm(0)
     if command.limit:
         if run.options.owner and output.warnings():

@@ -157,6 +157,7 @@ def note_leader(paths: Paths, seen: str) -> None:
 def forget_since_boot(paths: Paths) -> None:
     """Delete the markers below /run."""
     files.remove(paths.started, paths.leader_seen, paths.clock_seen, paths.bootstrapping)
+    files.remove(paths.last_refusal)
 
 
 # ---- new addresses and ports

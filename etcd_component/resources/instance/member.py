@@ -149,6 +149,7 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
         "name": model.name,
         "owner": steps.context.owner,
         "version": steps.cluster.settings.version,
+        "quota": steps.cluster.settings.quota_bytes,
         "learner": model.learner,
         "repair": model.repair,
         "rejoin": model.rejoin,

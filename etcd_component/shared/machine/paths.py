@@ -156,6 +156,8 @@ class Paths:
         """A link to the version of etcd that the member uses."""
         return SOFTWARE / "clusters" / self.cluster
 
+    last_refusal = _UntilBoot("refusal")
+    """The step of an update that was refused last, and on the next line its message."""
     started = _UntilBoot("started")
     """What the running process was started with."""
     bootstrapping = _UntilBoot("founding")

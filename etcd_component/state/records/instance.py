@@ -77,6 +77,8 @@ class Declared:
     peer_url: str = ""
     program: str = ""
     """SHA-256 of the agent."""
+    quota: int = 0
+    """In bytes; 0 after an update by release 0.5 or earlier."""
 
 
 @dataclass(frozen=True, slots=True)

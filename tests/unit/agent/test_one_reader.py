@@ -12,6 +12,7 @@ NO_MARKERS = {
     *("settings", "configuration", "desired_access"),  # What the stack has declared.
     "preferred_leaders",  # Declared too.
     *("metrics", "clock_seen"),  # The exporter's caches.
+    "last_refusal",  # A message for the status, on which no node decides.
     "first_owner",  # Only release 0.1 reads it.
 }
 KINDS = (paths._OfMember, paths._UntilBoot)

@@ -282,12 +282,16 @@ def test_a_cluster_that_was_not_created_completely_is_reported(
     )
     monkeypatch.setenv("PULUMI_STACK", "test")
     monkeypatch.setattr(survey, "_login_failure", lambda _: "")
+    monkeypatch.setattr(survey.nodes, "inspect", lambda *_: "no node")
     monkeypatch.setattr(sys, "argv", ["etcd_component", "status", "test"])
     assert command_line.main() == ExitStatus.NO_QUORUM
     text = capsys.readouterr().out
     assert "\nother: NOT FORMED. " in text
     assert all(reason in text for reason in missing)
-    assert text.endswith("\nFix: run `pulumi up`.\n")
+    if "other-1-node" in ends:
+        assert text.endswith("preflight`, and correct what it reports.\n  2. Run `pulumi up`.\n")
+    else:
+        assert text.endswith("\nFix: run `pulumi up`.\n")
 
 
 def test_lost_members_and_pending_deletions_are_ignored() -> None:

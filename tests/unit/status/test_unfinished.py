@@ -104,6 +104,40 @@ def test_an_update_whose_version_the_nodes_refuse_is_not_advised_again(well, upg
     assert fix.steps_of(report) == (Edit("etcd_version", first), UP)
 
 
+@pytest.mark.parametrize(
+    ("mib", "steps"), [(40, (Edit("etcd_quota", "52MiB"), UP)), (41, (UP,)), (0, (UP,))]
+)
+def test_a_quota_that_the_nodes_refuse_is_corrected_for_the_largest_database(well, mib, steps):
+    seen = during(well, Operation.RESTART, 1, 2, 3, quota=mib << 20)
+    for seq, size in enumerate((79 << 19, 40 << 20, 1 << 20), 1):
+        seen = with_status(seen, seq, size=size, quota=1 << 30)
+    assert fix.steps_of(analyze(seen)) == steps
+
+
+@pytest.mark.parametrize("operation", BY_UPDATES)
+def test_any_other_refusal_comes_before_the_same_update(well, operation):
+    refusals = dict.fromkeys(("etcd-1", "etcd-3"), "the {port} is in use")
+    report = analyze(replace(during(well, operation, 1, 2, 3), refusals=refusals))
+    check, then = fix.steps_of(report)
+    assert 'on etcd-1, unless you have already: "the {port} is in use"' in check.words
+    assert (then, report.findings[0].kind) == (UP, "manual")
+
+
+def test_a_refusal_does_not_displace_a_repair(well):
+    seen = with_facts(during(well, Operation.RESTART, 3), 1, unit_file="")
+    check, *others = fix.steps_of(analyze(replace(seen, refusals={"etcd-3": "no"})))
+    assert (check.action, others) == (Action.DECIDE, [Edit("etcd_repair", 1, "etcd-1"), UP])
+
+
+def test_a_refusal_does_not_hold_back_the_update_that_takes_a_destroy_back(well):
+    seen = replace(during(well, Operation.DESTROY), refusals={"etcd-1": "no"})
+    assert fix.steps_of(analyze(seen)) == (UP,)
+
+
+def test_the_refusal_of_an_edit_that_was_undone_is_not_reported(well):
+    assert analyze(replace(well, refusals={"etcd-1": "no"})).findings == ()
+
+
 def test_only_a_restore_is_advised_for_an_only_member_without_data():
     seen = during(healthy_cluster(1), Operation.REPAIR, 1)
     seen = with_facts(silent(seen, 1), 1, stage="none", data="none", unit="inactive")
