@@ -7,7 +7,7 @@ from pathlib import Path
 
 from etcd_component.agent.probes import data_disk
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
-from etcd_component.agent.runtime import claim_file, formats, options, required_disks
+from etcd_component.agent.runtime import claim_file, formats, last_refusal, options, required_disks
 from etcd_component.agent.runtime.frame import Command, Program, Run
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.machine.paths import RUN, Paths
@@ -347,4 +347,5 @@ JSON: {"name": "root", "password": "..."}. A second line may have the previous p
     lambda options: claim_file.terms(Paths(options.cluster)),
     _require_disks,
     "probes.survey:explain_run",
+    around=last_refusal.recording,
 )

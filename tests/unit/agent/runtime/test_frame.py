@@ -8,8 +8,10 @@ import pytest
 
 from etcd_component.agent import __main__ as entry
 from etcd_component.agent.report import serve_metrics
-from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime import frame, last_refusal
 from etcd_component.agent.system import locking, process, waits
+from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.io.output import Refusal
 
 ROLLOUT = "etcd-node rollout --owner ours"
 
@@ -108,3 +110,39 @@ def test_program_without_arguments_prints_its_usage(start):
 def test_read_only_command_takes_no_lock_and_adds_nothing_to_its_output(start, events):
     assert start("etcd-node space") == (0, "")
     assert events == ["space"]
+
+
+@pytest.fixture
+def step(start, machine, monkeypatch):
+    """Runs a command that raises an error, or none. Returns the refusal that the node has then."""
+    machine.paths.last_refusal.parent.mkdir(exist_ok=True)
+    monkeypatch.setattr(frame, "_with_cause", lambda *_: "")
+
+    def run(line, error=None):
+        monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+        assert start(line)[0] == (error is not None)
+        return last_refusal.reason(machine.paths)
+
+    return run
+
+
+def test_refusal_is_kept_until_its_step_runs_again(step):
+    assert step(ROLLOUT, Refusal("too\n  low")) == "too low"
+    assert step("etcd-node tls --owner ours") == "too low"
+    assert step(ROLLOUT) == ""
+
+
+def test_any_step_of_a_later_update_drops_the_refusal(step, machine):
+    step(ROLLOUT, Refusal("too low"))
+    os.utime(machine.paths.last_refusal, (1, 1))
+    assert step("etcd-node preflight") == "too low"
+    assert step("etcd-node tls --owner ours") == ""
+
+
+def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
+    assert step(ROLLOUT, Symptom("etcd-2 is down")) == ""
+    assert step("etcd-node preflight", Refusal("no")) == ""
+    assert step("etcd-node exporter --owner ours --remove", Refusal("no")) == ""
+    assert step("etcd-node space --owner ours", Refusal("no")) == ""
+    machine.paths.claim.unlink()
+    assert step("etcd-node claim --owner ours", Refusal("no")) == ""

@@ -1,0 +1,53 @@
+"""Keeps the reason why a step of an update was refused, for `etcd-cluster status`.
+
+Pulumi's state has no trace of a failed step, so a refused update would pass for an interrupted one.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, rendered
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.machine.paths import Paths
+
+_SAME_UPDATE_SECONDS = 60
+"""A step that starts so soon after a refusal may have run beside the refused one."""
+_MAX_LENGTH = 1000
+
+
+def reason(paths: Paths) -> str:
+    """The message of the refusal; empty if there was none, or a later update has begun here."""
+    return files.read_text(paths.last_refusal).partition("\n")[2]
+
+
+@contextlib.contextmanager
+def recording(run: Run) -> Iterator[None]:
+    """Run a command. A step of an update drops an outdated refusal, and records its own."""
+    is_step = run.has_result and run.command.limit and not getattr(run.options, "remove", False)
+    # A machine whose first claim is refused must stay as it was.
+    if not (is_step and run.paths.claim.exists()):
+        yield
+        return
+    file = run.paths.last_refusal
+    with contextlib.suppress(OSError):
+        is_old = abs(time.time() - file.stat().st_mtime) > _SAME_UPDATE_SECONDS
+        if is_old or files.read_text(file).partition("\n")[0] == run.word:
+            files.remove(file)
+    try:
+        yield
+    except Symptom:
+        raise  # The cluster is in trouble, and the status sees for itself whether that lasts.
+    except Refusal as refusal:
+        text = " ".join(rendered(str(refusal)).split())[:_MAX_LENGTH]
+        with contextlib.suppress(Refusal):
+            files.atomic_write(file, f"{run.word}\n{text}", 0o600)
+        raise
