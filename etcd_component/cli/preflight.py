@@ -14,7 +14,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.observe import occupants, refused_updates, uploads
+from etcd_component.observe import logins, occupants, refused_updates, uploads
 from etcd_component.observe.adoption import inspected
 from etcd_component.plan import adoption, adoption_refusals, refused_edits, restore
 from etcd_component.plan.refusals import expected_problems, refusals
@@ -22,7 +22,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import HEADING
-from etcd_component.ssh import client
+from etcd_component.ssh import DEFAULT_USER, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.stack import StackRecord
@@ -116,6 +116,8 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     if separator:
         return False, f"preflight failed:\n{findings.rstrip()}{warnings}"
     reason = nodes.failure_reason(login, status, complaint, printed)
+    if status == 1 and not login.sudo and login.user != DEFAULT_USER:
+        reason = logins.problem(login) or reason
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
         return False, render(fault, cluster.terms)

@@ -23,6 +23,7 @@ from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import how_old, utc
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -137,7 +138,9 @@ def _faults(copies: Sequence[FoundBackup]) -> list[str]:
 def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     """The places that were not searched. One node is enough for a target off the nodes."""
     gaps: list[str] = [
-        Text(
+        f"{answer.instance}: " + answer.failure
+        if isinstance(answer.failure, Failure) and answer.failure.remedy
+        else Text(
             "{instance} must answer, or be marked {etcd_lost}: {failure}",
             instance=answer.instance,
             failure=answer.failure,

@@ -157,9 +157,9 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             with sdk.as_run_error():
                 review = UpdateReview(Configuration((model,), ())).perform()
             (model,) = review.configuration.clusters
+        self._run.has_prerequisites |= bool(opts and opts.depends_on)
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         self._is_retained = bool(opts.retain_on_delete)
-        self._run.has_prerequisites |= bool(opts.depends_on)
         if model is None:
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pulumi
 
-from etcd_component.advice.text import Text, join
+from etcd_component.advice.text import join
 from etcd_component.inventory import Configuration
 from etcd_component.observe import machines, moves, refused_logins
 from etcd_component.resources import display, sdk
@@ -83,7 +83,9 @@ async def check_logins(configuration: Configuration, run: Run, words: Callable[[
         display.warn(words(warning))
     if found.errors:
         sdk.show_errors_once()
-        errors = (Text("{error}", error=error) for error in found.errors)
+        errors = (
+            f"{each.location}: " + each.problem + ". Fix: " + each.fix for each in found.errors
+        )
         raise display.run_error(words(join("\n", errors)))
 
 

@@ -66,11 +66,11 @@ class Monitor(pulumi.ComponentResource):
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
         self._previous = run.current().previous
+        run.current().has_prerequisites |= bool(opts and opts.depends_on)
         opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._is_retained = bool(opts.retain_on_delete)
-        run.current().has_prerequisites |= bool(opts.depends_on)
         self._sources: list[pulumi.Resource] = []
         self._pending: asyncio.Future[Configuration] | None = None
         clusters = [cluster.registered for cluster in args.clusters]

@@ -1,6 +1,5 @@
 """Logins by certificate with other releases, on an existing cluster, and after a lost state."""
 
-
 import pytest
 
 from dev.lab.releases import VERSIONS

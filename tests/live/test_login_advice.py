@@ -4,17 +4,39 @@ import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import follow_sudo_advice, new_host_keys, sudo_rules
+from etcd_component.observe import logins
+from etcd_component.ssh import LoginError, LoginSettings
 from tests.integration.conftest import agent  # noqa: F401 - a fixture
 from tests.live.conftest import inventory
+from tests.sshd import make_key
 
 pytestmark = pytest.mark.feature("ssh")
 
 PASSWORD = "admin ALL=(ALL) ALL"
+
+
+@pytest.fixture
+def key(lab, tmp_path, agent, monkeypatch):  # noqa: F811
+    """The lab's key with a passphrase, which `ssh-add` is given. The agent has no key yet."""
+    file, askpass = shutil.copy(lab.private_key, tmp_path), tmp_path / "askpass"
+    subprocess.run(["ssh-keygen", "-qp", "-a", "1", "-N", "sesame", "-f", file], check=True)
+    askpass.write_text("#!/bin/sh\necho sesame\n")
+    askpass.chmod(0o700)
+    monkeypatch.setenv("SSH_AUTH_SOCK", str(agent))
+    monkeypatch.setenv("SSH_ASKPASS", str(askpass))
+    monkeypatch.setenv("SSH_ASKPASS_REQUIRE", "force")
+    return file
+
+
+def follow_ssh_add(message):
+    for command in re.findall("`(ssh-add .*?)`", message):
+        subprocess.run(["sh", "-c", command], check=True)
 
 
 def own_known_hosts(lab, directory):
@@ -59,18 +81,29 @@ def test_sudo_stops_only_an_update_that_needs_the_machine(three, lab):
         assert three.preview().changed
 
 
+def test_an_agent_with_more_keys_than_sshd_tries(lab, tmp_path, key):
+    others = [tmp_path / f"other-{number}" for number in range(6)]
+    for file in others:
+        make_key(file)
+    subprocess.run(["ssh-add", "-q", *others, key], check=True)
+
+    def log_in():
+        socket = os.environ["SSH_AUTH_SOCK"]
+        settings = LoginSettings(home=tmp_path, known_hosts=lab.known_hosts, agent_socket=socket)
+        return settings.login(lab.address(0), private_key_file=Path(key))
+
+    with pytest.raises(LoginError) as refusal:
+        log_in()
+    follow_ssh_add(refusal.value.findings[0][1])
+    assert logins.problem(log_in()) == ""
+
+
 @pytest.mark.slow
-def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_path, agent):  # noqa: F811
-    key, askpass = shutil.copy(nodes.private_key, tmp_path), tmp_path / "askpass"
-    subprocess.run(["ssh-keygen", "-qp", "-a", "1", "-N", "sesame", "-f", key], check=True)
-    askpass.write_text("#!/bin/sh\necho sesame\n")
-    askpass.chmod(0o700)
+def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_path, key):
     login = {"sshUser": "admin", "sshPrivateKeyFile": key, "sshBastion": nodes.address(1)}
     stack = project.stack(login | own_known_hosts(nodes, tmp_path) | inventory(nodes, 1))
-    stack.environment["SSH_AUTH_SOCK"] = str(agent)
-    typing = {"SSH_AUTH_SOCK": agent, "SSH_ASKPASS": askpass, "SSH_ASKPASS_REQUIRE": "force"}
-    add = re.search("`(ssh-add .*?)`", stack.preview(check=False).text)[1]
-    subprocess.run(["sh", "-c", add], env=os.environ | typing, check=True)
+    stack.environment["SSH_AUTH_SOCK"] = os.environ["SSH_AUTH_SOCK"]
+    follow_ssh_add(stack.preview(check=False).text)
 
     with sudo_rules(nodes, FIRST, PASSWORD), new_host_keys(nodes, FIRST):
         follow_host_key_advice(stack, nodes, FIRST, stack.preflight())
