@@ -277,6 +277,11 @@ COMMANDS = {
     "contents": _unlocked(
         "adopt.contents", "Patroni's scopes in the etcds here, as JSON, for `etcd-cluster arrived`"
     ),
+    "archive-check": _unlocked(
+        "install.archive:try_download",
+        "try to download etcd (the proxy's login on stdin), for `etcd-cluster init`",
+        options.BinaryOptions,
+    ),
     "backup-files": _unlocked(
         "backup.show:files",
         "the files in a directory or a target (stdin), as JSON, for `etcd-cluster backups`",

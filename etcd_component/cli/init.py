@@ -14,7 +14,7 @@ from typing import Any
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.cli import preflight, terminal
-from etcd_component.cli.setup import dialog, environment, passphrase, state, trust
+from etcd_component.cli.setup import archive, dialog, environment, passphrase, state, trust
 from etcd_component.cli.setup.files import Blueprint
 from etcd_component.cli.stack import AGENT, Stack, checked
 from etcd_component.inventory.stack_config import KEYS
@@ -169,6 +169,14 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
     dialog.explain("Checking the machines ...")
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")
+    clusters = stack.clusters("name its machines with --node")
+    if blueprint.is_typed:
+        cluster = archive.as_in_program(clusters[0], Path(blueprint.file_of_nodes))
+        if cluster is None:
+            dialog.explain("The download of etcd was not tried: the program computes its source.")
+            return False
+        clusters = [cluster]
+    archive.require_reachable(clusters, blueprint.file_of_nodes)
     return True
 
 

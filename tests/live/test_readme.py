@@ -113,6 +113,28 @@ def test_from_a_git_url_init_goes_on_after_each_mishap(nodes, user):
     assert "already has a stack" in user.types(f"{twin} --backend state", status=1)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flag", "file", "term"),
+    [
+        ("", "stacks/Pulumi.prod.yaml", "etcd_archive_url"),
+        ("--typed", "__main__.py", "`archive_url`"),
+    ],
+)
+def test_a_project_is_ready_once_its_nodes_reach_the_mirror(nodes, user, flag, file, term):
+    user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; uv tool install ./*.whl")
+    mirror = nodes.archive_url.partition("/v{")[0]
+    init = f"etcd-cluster init my-etcd {flag} --node {nodes.address(0)} --ssh-user admin"
+    answers = STATE, *NEW, ("Save it", ""), (TRUST, "y")
+    screen = " ".join(user.types(f"{init} --mirror {mirror}/wrong", *answers, status=1).split())
+    assert re.search(f"answers 404.* set {term} .* in {file}", screen), screen
+    assert "is ready" not in screen
+
+    user.types(f"sed -i s,/wrong,, my-etcd/{file}")
+    assert "The project is ready" in user.types(f"{init} --mirror {mirror}", UNLOCK)
+    user.types("cd my-etcd; pulumi up", *UP)
+
+
 def user_environment(lab: Lab, home: Path, client: Path) -> dict[str, str]:
     """The environment of a user with the lab's SSH key, a mirror for etcd, and a passphrase."""
     ssh = home / ".ssh"

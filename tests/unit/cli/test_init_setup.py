@@ -14,10 +14,12 @@ from etcd_component.cli import installation, preflight
 from etcd_component.cli.main import main
 from etcd_component.cli.setup import dialog, environment
 from etcd_component.cli.stack import Stack
+from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import LoginSettings, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
+from tests.unit.recording import cluster
 
 KEY, OTHER = (
     "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0 " + byte * 32).decode()
@@ -51,6 +53,9 @@ class Desk:
         patch.setattr(Stack, "declared_logins", lambda _: (settings, logins))
         patch.setattr(probe, "offered_key", self.offered)
         patch.setattr(preflight, "run", self.preflight)
+        self.agent = mock.Mock(return_value="")
+        patch.setattr(Stack, "clusters", lambda *_: [cluster(2)])
+        patch.setattr("etcd_component.status.nodes.run_agent", self.agent)
 
     def _answer(self, _):
         answer = self.answers.pop(0)
@@ -310,3 +315,51 @@ def test_an_installation_is_repeated_until_it_succeeds_and_after_an_edit(tmp_pat
     Path("requirements.txt").write_text("newer")
     environment.install()
     assert results == []
+
+
+def test_a_project_is_not_ready_while_one_node_cannot_download_etcd(desk, capsys):
+    desk.agent.side_effect = ["", InspectionError("could not fetch it")]
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 1
+    printed = capsys.readouterr()
+    assert "could not fetch it" in printed.out
+    assert "is ready" not in printed.out
+    assert "`vars` in stacks/Pulumi.prod.yaml" in printed.err
+
+
+def test_a_mirror_that_the_project_lacks_is_not_ignored(desk, capsys):
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 0
+    assert desk.init(flags="--mirror https://mirror.invalid") == 1
+    assert "leave out --mirror" in capsys.readouterr().err
+
+
+def init_typed_with(desk, argument):
+    assert desk.init(flags="--typed --files-only --mirror https://mirror.invalid/a.tgz") == 0
+    program = Path("site/__main__.py")
+    program.write_text(program.read_text().replace("backup=True", argument))
+    return desk.init(*UNTIL_KEYS, "y", "y")
+
+
+def test_the_download_is_tried_as_a_typed_program_declares_it(desk):
+    proxy = 'proxy="proxy.invalid:3128", no_proxy=["b.invalid"], proxy_login="me:hidden"'
+    assert init_typed_with(desk, proxy) == 0
+    _, words, _, stdin = desk.agent.call_args.args
+    assert " ".join(words) == (
+        f"archive-check --cluster etcd --terms arguments --version {releases.recommended()}"
+        " --url https://mirror.invalid/a.tgz --proxy http://proxy.invalid:3128 --no-proxy b.invalid"
+    )
+    assert stdin == b"me:hidden"
+
+
+@pytest.mark.parametrize(
+    ("argument", "is_ready"),
+    [
+        ('install="upload"', True),
+        ('adopt="1a2b3c4d5e6f7a8b"', True),
+        ("proxy=computed", False),
+        ("**more", False),
+    ],
+)
+def test_no_download_is_tried_if_none_is_needed_or_known(desk, capsys, argument, is_ready):
+    assert init_typed_with(desk, argument) == 0
+    assert not desk.agent.called
+    assert ("is ready" in capsys.readouterr().out) == is_ready

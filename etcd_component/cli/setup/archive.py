@@ -1,0 +1,82 @@
+"""Whether the nodes of a new project can download etcd's archive."""
+
+import ast
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, either, render
+from etcd_component.cli import terminal
+from etcd_component.cli.stack import checked
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.errors import ReportedError
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status import nodes
+
+_SECONDS = 120
+_ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_login", "no_proxy")
+"""The arguments that decide whether and where a node downloads etcd."""
+
+
+def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
+    """The cluster with the source of etcd that a typed program names. Raises ReportedError.
+
+    Returns None if only a run of the program could tell that source.
+    """
+    try:
+        (call,) = (
+            node
+            for node in ast.walk(ast.parse(program.read_bytes()))
+            if isinstance(node, ast.Call) and ast.unparse(node.func).endswith("EtcdClusterArgs")
+        )
+        if not all(each.arg for each in call.keywords):
+            return None
+        relevant = (each for each in call.keywords if each.arg in _ARGUMENTS)
+        given = {str(each.arg): ast.literal_eval(each.value) for each in relevant}
+    except (OSError, SyntaxError, ValueError):
+        return None
+    values = {
+        name: checked(f"{program}: {name}", PARAMETERS[f"etcd_{name}"].type.read, value)
+        for name, value in given.items()
+        if value is not None
+    }
+    return replace(cluster, settings=replace(cluster.settings, **values), terms=Terms.ARGUMENTS)
+
+
+def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
+    """Have each node begin the download. `file` has the settings. Raises ReportedError."""
+    # An adoption copies the programs that run on the nodes.
+    checks = [
+        (cluster, instance)
+        for cluster in clusters
+        if cluster.settings.install == "archive" and not cluster.settings.adopt
+        for instance in cluster.present
+    ]
+    if failures := [each for each in for_each(lambda check: _failure(*check), checks) if each]:
+        terminal.paragraphs(*failures)
+        message = Text(
+            "not all machines can download etcd. Let them reach the archive, or edit {place} in"
+            " {file} as the lines above say; `etcd-cluster help closed-networks` has examples",
+            place=either("`vars`", "`EtcdClusterArgs`"),
+            file=file,
+        )
+        raise ReportedError(render(message, clusters[0].terms))
+
+
+def _failure(cluster: Cluster, instance: Instance) -> str:
+    """Why a node cannot download the archive; empty if it can."""
+    settings = cluster.settings
+    arguments = ["archive-check", "--cluster", cluster.name, "--terms", cluster.terms.value]
+    arguments += ["--version", settings.version, "--url", settings.archive_url]
+    if settings.proxy:
+        arguments += ["--proxy", settings.proxy]
+        arguments += (word for each in settings.no_proxy for word in ("--no-proxy", each))
+    stdin = (settings.proxy_login or "").encode()
+    try:
+        nodes.run_agent(instance.node.login, arguments, _SECONDS, stdin)
+    except InspectionError as error:
+        return f"{instance.name} ({instance.node.address}): {error}"
+    return ""
