@@ -49,6 +49,8 @@ class Minor(NamedTuple):
     """etcd's own default: `DefaultSnapshotCount` in `server/etcdserver/server.go`."""
     defrag_at_start_key: str
     """The key of the configuration file that makes etcd defragment while it starts."""
+    starts_from_snap_file: bool
+    """Whether a start reads a `.snap` file: `recoverSnapshot` in `etcdserver/bootstrap.go`."""
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""
     alarm_names_corrupt_member: bool
@@ -123,6 +125,7 @@ SUPPORTED = checked(
         feature_gates=(),
         snapshot_count=100000,
         defrag_at_start_key="experimental-bootstrap-defrag-threshold-megabytes",
+        starts_from_snap_file=True,
         has_api_v2=True,
         alarm_names_corrupt_member=False,
         upgrade_meets_old_entries=False,
@@ -151,6 +154,7 @@ SUPPORTED = checked(
         ),
         snapshot_count=10000,
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
+        starts_from_snap_file=True,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=False,
@@ -182,6 +186,7 @@ SUPPORTED = checked(
         ),
         snapshot_count=10000,
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
+        starts_from_snap_file=False,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=True,

@@ -16,7 +16,7 @@ from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import way_back
 from etcd_component.shared.machine.finding import in_sentences
-from etcd_component.shared.members import gate, leaving
+from etcd_component.shared.members import gate, leaving, next_start
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -176,7 +176,7 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     for row in gated:
         view = _view(row, rows, alarms, step.quota)
         verdict = gate.refusal(view)
-        if not verdict and (reason := _no_way_back(row, report, view)):
+        if not verdict and (reason := _no_next_start(row, step) or _no_way_back(row, report, view)):
             yield reason
             return
         if isinstance(verdict, gate.LacksSpace):
@@ -184,8 +184,16 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
             return
         if isinstance(verdict, Refuse):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
-    for reason, names in blocked.items():
-        yield f"{reason}, so {join_words(names)} would not restart"
+    for fault, names in blocked.items():
+        yield f"{fault}, so {join_words(names)} would not restart"
+
+
+def _no_next_start(row: Row, step: PlannedChanges) -> str:
+    """Why its data would not outlast the restart. The update may cure the other obstacles first."""
+    if row.facts is None or row.name in step.rejoins:
+        return ""
+    of_data = [each for each in row.facts.start_obstacles if each.is_of_data]
+    return next_start.objection(row.name, of_data, has_backups=bool(row.facts.backups))
 
 
 def _no_way_back(row: Row, report: Report, view: gate.View) -> str:

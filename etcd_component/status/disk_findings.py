@@ -10,7 +10,7 @@ from etcd_component.status.results import Finding, RemedyKind, Row
 
 _UNUSABLE = {FULL, HANGS, ERRORS, READ_ONLY, QUOTA}
 _SYMPTOMS = {"unit-down", "data-broken", "no-answer", "not-healthy", "lag"}
-_OF_UNREADABLE = {"data-lost", "wiped", "backup-space"}
+_OF_UNREADABLE = {"data-lost", "wiped", "cannot-restart", "backup-space"}
 """A disk that cannot be read looks empty."""
 
 

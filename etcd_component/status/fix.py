@@ -12,6 +12,7 @@ from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.restore_findings import TWO_CLUSTERS
 from etcd_component.status.results import Finding, RemedyKind, Report
 from etcd_component.status.split_findings import SPLIT_BRAIN, steps_to_keep
+from etcd_component.status.start_findings import CANNOT_RESTART
 from etcd_component.status.symptoms import OUTAGES
 from etcd_component.status.unfinished import key_of
 
@@ -27,6 +28,8 @@ class _Urgency(IntEnum):
     CAUSE = auto()
     ALARM = auto()
     SILENT_MACHINE = auto()
+    CANNOT_RESTART = auto()
+    """An unfinished update may be waiting for the restart of that member."""
     UNFINISHED = auto()
     OUTAGE = auto()
     OBSTACLE = auto()
@@ -77,6 +80,7 @@ def _urgency(finding: Finding, report: Report) -> _Urgency:
         _Urgency.CAUSE: finding.is_cause or key == "other-member",
         _Urgency.ALARM: key == "alarm",
         _Urgency.SILENT_MACHINE: is_silent,
+        _Urgency.CANNOT_RESTART: key == CANNOT_RESTART,
         _Urgency.UNFINISHED: key in _UNFINISHED,
         _Urgency.OUTAGE: is_outage and has_cure,
         _Urgency.UNEXPLAINED_OUTAGE: is_outage or key == "no-list",

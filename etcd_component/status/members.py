@@ -25,6 +25,7 @@ from etcd_component.etcd_api.errors import (
     ConnectTimeout,
     UnexpectedAnswer,
     Unreachable,
+    Unresolved,
     WrongPassword,
 )
 from etcd_component.etcd_api.members import (
@@ -107,6 +108,7 @@ def query_member(
             error=_reason(error),
             reached=reached,
             is_silent=reached and isinstance(error, AnswerTimeout),
+            is_unresolved=isinstance(error, Unresolved),
             expired=isinstance(error, CertificateExpired),
             certificate=der,
             expires=expires,

@@ -11,7 +11,7 @@ from etcd_component.shared.values.times import utc
 from etcd_component.status.results import Finding, RemedyKind, Row
 
 _SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}
-_LOSSES = {"data-lost", "data-broken", "wiped"}
+_LOSSES = {"data-lost", "data-broken", "wiped", "cannot-restart"}
 _BY_UPDATE = {RemedyKind.REPAIR, RemedyKind.REJOIN}
 
 

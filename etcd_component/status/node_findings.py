@@ -15,6 +15,7 @@ from etcd_component.status.desired import Files
 from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import RUN_UPDATE, Finding, Row
+from etcd_component.status.start_findings import start_findings
 from etcd_component.status.unit_down import unit_down
 
 DEPENDENT_UNIT = "dependent-unit"
@@ -73,6 +74,7 @@ def node_findings(
         *(row.repairable("version-linked", text) for text in _version_problems(version, facts)),
     ]
     findings = [
+        *start_findings(row, facts, rows, has_drift=bool(drift)),
         *drift,
         *_unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes)),
         *_exporter_findings(row, files, facts),
@@ -107,6 +109,8 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
 def _data_findings(
     row: Row, facts: Facts, rows: tuple[Row, ...], *, is_applied: bool
 ) -> Iterator[Finding]:
+    if any(each.is_of_data for each in facts.start_obstacles):
+        return  # The process still has the data, and `start_findings` says how to save it.
     if facts.stage == "lost":
         content = "only a part of the member" if facts.data == "part" else "no member"
         problem = f"DATA LOST: the data directory holds {content}"

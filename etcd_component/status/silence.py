@@ -14,6 +14,14 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
     problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
     if row.facts and not is_active:
         remedy = NO_REMEDY  # A unit that is down has a finding of its own.
+    elif seen.is_unresolved:
+        words = (
+            f"make {seen.address.rpartition(':')[0]} resolve on this machine: check its name server"
+            " and the DNS record, or add the name to /etc/hosts"
+        )
+        remedy = by_hand(Action.MEND_NETWORK, words).otherwise(
+            "if the name was deleted with its machine, see `etcd-cluster help dead-machine`"
+        )
     elif is_active and seen.is_silent:
         problem = "etcd accepts connections, but hangs"
         remedy = Remedy("{look}", wait=_WAIT, look=row.unknown_cause)

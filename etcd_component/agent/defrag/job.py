@@ -11,7 +11,7 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, leader_zone, space
+from etcd_component.agent.member import activity, leader_zone, next_start, space
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
@@ -125,6 +125,8 @@ class Job:
         self._load_into_memory([self.own])
         with Turn(self.instance, patience) as turn:
             waiting.await_turn(patience, turn)
+            if needs_restart:
+                next_start.require_none(self.instance, next_start.look(self.instance))
             turn.confirm()
             self._run(before, needs_restart=needs_restart)
 
@@ -143,7 +145,8 @@ class Job:
                 " address have changed since its start. Requests to it wait meanwhile"
             )
             return False
-        return is_preferred
+        # Without a restart, it still frees space on a member that could not start again.
+        return is_preferred and not next_start.look(self.instance)
 
     def _require_no_other_work(self, state: NodeState) -> None:
         name = self.instance.name

@@ -59,7 +59,8 @@ ExecStart={PROGRAM} defrag-if-due --cluster {instance.cluster}
 
 {timers.DIRECTORIES}# A learner is defragmented by a restart with one more setting.
 ReadWritePaths={instance.paths.etc}
-CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH
+# Before a restart, it compares etcd's open files with those on the disk.
+CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_SYS_PTRACE
 {timers.SANDBOX}# The data directory may be there.
 ProtectHome=read-only
 """

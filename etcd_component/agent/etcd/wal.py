@@ -17,7 +17,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.restore import protobuf
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from etcd_component.agent.decide.node_state import NodeState
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 _METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
 _TYPE, _DATA = 1, 3
 """Field numbers of a record."""
+_ENTRY_TYPE, _SNAPSHOT_TYPE = (protobuf.encode({_TYPE: kind}) for kind in (_ENTRY, _SNAPSHOT))
+"""How such records begin."""
 _IDS = (1, 2)
 """The field numbers of the IDs of the member and of its cluster."""
 _SNAPSHOT_INDEX = 1
@@ -35,6 +37,7 @@ _INDEX = 3
 """The field number of an entry's index, and of the commit index in a state."""
 _HEAD = 64
 """The number of bytes that are read of each record."""
+_BUFFER = 1 << 16
 _FIRST_FRAMES = 9
 """The number of frames to search for a file's metadata, which is near its beginning."""
 _FIRST_FILE = f"{0:016x}-{0:016x}.wal"
@@ -158,14 +161,66 @@ def data_of_another(state: NodeState, data: Path) -> bool:
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 
 
+def read_from(first_entries: Sequence[int], covered: int) -> int:
+    """The number of the first WAL file that etcd reads, given the first entry of each file.
+
+    etcd skips files whose successor starts at or before the latest raft snapshot.
+    """
+    return max(
+        (number for number, first in enumerate(first_entries) if first <= covered), default=0
+    )
+
+
+def numbered_files(directory: Path, kind: str) -> list[tuple[int, Path]]:
+    """The files of one kind in etcd's order, each with the index from its name."""
+    named = re.compile(rf"[0-9a-f]{{16}}-([0-9a-f]{{16}})\.{kind}")
+    matches = ((named.fullmatch(path.name), path) for path in sorted(directory.glob(f"*.{kind}")))
+    return [(int(match[1], 16), path) for match, path in matches if match]
+
+
+def readable_length(piece: Path) -> int:
+    """The bytes of a WAL file up to the end of its last complete frame. Raises OSError."""
+    with piece.open("rb", _BUFFER) as stream:
+        start, length = max(_frames(stream), default=(0, 0))
+    return start + length + -length % 8
+
+
+def has_all_after(member: Path, index: int) -> bool:
+    """Whether etcd could replay the WAL from a Raft snapshot at this index. Raises OSError.
+
+    It cannot if those files were purged, or if a snapshot from the leader or a restore has skipped
+    entries since.
+    """
+    pieces = numbered_files(member / "wal", "wal")
+    if not pieces or pieces[0][0] > index:
+        return False
+    entry = b""
+    for _, piece in pieces[read_from([first for first, _ in pieces], index) :]:
+        # Decoding every record would take seconds.
+        for head in _heads(piece):
+            if head.startswith(_ENTRY_TYPE):
+                entry = head
+            elif head.startswith(_SNAPSHOT_TYPE):
+                reached = max(index, _record(entry)[1].get(_INDEX, 0))
+                if _record(head)[1].get(_SNAPSHOT_INDEX, 0) > reached:
+                    return False
+    return True
+
+
+def _heads(piece: Path) -> Iterator[bytes]:
+    """The first bytes of each complete record in a WAL file. Raises OSError."""
+    with piece.open("rb", _BUFFER) as stream:
+        for _, length in _frames(stream):
+            yield stream.read(min(length, _HEAD))
+
+
 def _records(member: Path) -> Iterator[tuple[int, dict[int, int]]]:
     """The complete and readable records in the last WAL file of a `member` directory."""
     piece = max((member / "wal").glob("*.wal"), default=None)
     if piece is None:
         return
-    with contextlib.suppress(OSError), piece.open("rb") as stream:
-        for _, length in _frames(stream):
-            yield _record(stream.read(min(length, _HEAD)))
+    with contextlib.suppress(OSError):
+        yield from map(_record, _heads(piece))
 
 
 def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:

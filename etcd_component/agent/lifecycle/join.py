@@ -16,6 +16,7 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
 from etcd_component.agent.member import attempt, data_owner, split_brain
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -36,6 +37,18 @@ def run(run: Run[JoinOptions]) -> None:
     """Bootstrap, join, or start the member again. Raises Refusal."""
     instance, session = Instance.load(run.paths), Session.of(run)
     _prepare(run, instance, session)
+    state = node_state.read(run.paths)
+    if cause := rejoin.damage_while_serving(run, instance, state):
+        # It still counts for the quorum, and the others may be about to rejoin too.
+        with Turn(instance, run.waits.busy) as turn:
+            turn.take()
+            rejoin.set_data_aside(run, instance, state, session, cause, turn)
+            _start(run, instance, session)
+    else:
+        _start(run, instance, session)
+
+
+def _start(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     seen, decision = _decide(run, instance, session)
     if isinstance(decision, joining.Resume):
         if decision.restore_membership:

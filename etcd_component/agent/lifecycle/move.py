@@ -15,7 +15,7 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import resume
-from etcd_component.agent.member import data_directory, readiness, relay, start
+from etcd_component.agent.member import data_directory, next_start, readiness, relay, start
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -56,6 +56,8 @@ def begin(run: Run[MoveOptions]) -> None:
         resume.restore_membership(run, instance, state)
         state = node_state.read(paths)
     start.require_joined(instance, state)
+    if not _rejoins(run, state):
+        next_start.require_none(instance, next_start.in_data(instance))
     _stop(run, instance)
     _refuse_copy(instance, state.moved_from)
     # Data that was copied here may belong to another user.

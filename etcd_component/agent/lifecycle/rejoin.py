@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from etcd_component.agent.member import (
     config_file,
     data_directory,
     divergence,
+    next_start,
     readiness,
     software,
     space,
@@ -39,6 +41,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.member.turn import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
@@ -76,6 +79,13 @@ def note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> No
 
 
 # ---- can it run with its data?
+
+
+def damage_while_serving(run: Run[JoinOptions], instance: Instance, state: NodeState) -> str:
+    """What a member that is to rejoin lacks for its next start, although it serves; or empty."""
+    if run.options.rejoin <= state.rejoin_done:
+        return ""
+    return "; ".join(each.evidence for each in next_start.in_data(instance))
 
 
 def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> str:
@@ -169,9 +179,17 @@ def _try_login(session: Session, urls: Sequence[str]) -> bool:
 
 
 def set_data_aside(
-    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session, cause: str
+    run: Run[JoinOptions],
+    instance: Instance,
+    state: NodeState,
+    session: Session,
+    cause: str,
+    turn: Turn | None = None,
 ) -> None:
-    """Move the data to a copy. Everything that could fail is checked before."""
+    """Move the data to a copy. Everything that could fail is checked before.
+
+    A member that still serves in its cluster needs the `turn`.
+    """
     paths = instance.paths
     last_crash = crash.look(instance, systemd.show(paths.unit))
     cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
@@ -183,7 +201,8 @@ def set_data_aside(
     side = _side_to_join(run, instance)
     known = returning.peers_to_join(instance, state, run.options.peers)
     others = [peer for peer in known if side is None or peer.name in side.names]
-    reference = _require_quorum_of_others(run, instance, others, session, cause)
+    ask = partial(_require_quorum_of_others, run, instance, others, session, cause)
+    reference = turn.look(ask, bool) if turn else ask()
     _check_room_for_copy(instance, reference)
     data_directory.require_movable(instance.data)
     if side:
@@ -191,7 +210,7 @@ def set_data_aside(
             f"{instance.name}: its side of the split brain may hold writes that the others lack;"
             f" {ONLY_COPY}"
         )
-    else:
+    elif turn is None:
         _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.kept_copy(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)
@@ -199,11 +218,13 @@ def set_data_aside(
     if not state.has_joined:
         config_file.write_joined(instance, state)
     doing("moving the data aside")
-    data_directory.set_aside(instance.data, paths.unit, LABEL, copy)
-    say(
-        f"{instance.name}: {cause}; its data was moved to {copy}, and it joins again with the data"
-        " of the others"
-    )
+    if turn:
+        turn.confirm()
+        # It must stop even if no data is left to move.
+        systemd.stop(paths.unit)
+    is_kept = data_directory.set_aside(instance.data, paths.unit, LABEL, copy)
+    moved = f"its data was moved to {copy}, and " if is_kept else ""
+    say(f"{instance.name}: {cause}; {moved}it joins again with the data of the others")
 
 
 def _require_quorum_of_others(

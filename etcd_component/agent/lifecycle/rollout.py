@@ -218,7 +218,7 @@ class Rollout:
         return systemd.is_active(self.paths.unit)
 
     def _pass_gate(self) -> Pass | None:
-        return pass_gate(self.run, self.instance, self.session(), self._turn)
+        return pass_gate(self.run, self.instance, self.session(), self._turn, version=self.version)
 
     def _prepare(self, mine: str) -> Pass | None:
         """Wait at the gate, and prepare a change of the minor version."""

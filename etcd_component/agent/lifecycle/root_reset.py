@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import installed
-from etcd_component.agent.member import private_start, readiness
+from etcd_component.agent.member import next_start, private_start, readiness
 from etcd_component.agent.member.gate import await_others, await_reconnection
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.system import systemd
@@ -71,6 +71,7 @@ def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> b
 
 
 def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
+    next_start.require_none(instance, next_start.look(instance))
     with Turn(instance, run.waits.busy) as turn:
         await_others(run, instance, session.client, turn, "restarted to reset root's password")
         doing("resetting root's password")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, space, split_brain, start, way_back
+from etcd_component.agent.member import activity, next_start, space, split_brain, start, way_back
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
@@ -48,12 +48,12 @@ _RECONNECTION_PAUSE = 0.03
 
 
 def pass_gate(
-    run: Run, instance: Instance, session: Session, turn: Turn, unit: str = ""
+    run: Run, instance: Instance, session: Session, turn: Turn, unit: str = "", version: str = ""
 ) -> Pass | None:
     """Wait until this member has the turn and may restart. Raises Refusal if it may not.
 
     None if it goes down while waiting: then a restart does no harm. `unit` runs the member, if not
-    its own one.
+    its own one. `version` is the one that it will start with, if not the linked one.
     """
     paths = instance.paths
     if not markers.can_note_start(paths, start.start_inputs(paths)):
@@ -68,6 +68,11 @@ def pass_gate(
         view = turn.look(partial(_view_with_way_back, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
+            # A former unit has its own installation, to which a failed switch returns.
+            found = (
+                next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
+            )
+            next_start.require_none(instance, found)
             _treat_learners(instance, session, decision)
             for fault in decision.absent_voters:
                 warn(f"{instance.name}: the higher quota is rolled out although {fault}")
@@ -147,6 +152,7 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         waiting = turn.look(not_ready, lambda names: not names)
         ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
         if not ruling.is_refused:
+            next_start.require_none(instance, next_start.in_data(instance))
             return
     message = (
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"

@@ -11,12 +11,13 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import shutdown
+from etcd_component.agent.member import next_start, shutdown
 from etcd_component.agent.member.start import restart_if_down
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.io.output import doing, say, warn
+from etcd_component.shared.members.next_start import described
 from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
@@ -63,6 +64,10 @@ def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
     paths = instance.paths
     is_member = state.has_joined and instance.holds_member and not state.has_left
     if not (is_member and is_locked_out(paths, state)):
+        return False
+    if obstacles := next_start.in_data(instance):
+        # A refusal would also hold up its rejoin or a restore, which come later in the update.
+        warn(f"{instance.name} is not restarted for its new CA: {described(obstacles)}")
         return False
     if systemd.is_active(paths.unit):
         doing("restarting etcd")

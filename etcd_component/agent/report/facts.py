@@ -24,6 +24,7 @@ from etcd_component.agent.member import (
     data_directory,
     divergence,
     hidden_data,
+    next_start,
     software,
     split_brain,
     start,
@@ -105,7 +106,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
         parts["data"] = lambda: _directory(Path(data))
     if is_brief:
         probes.pop("flushes", None)
-    shorter = dict.fromkeys(probes, _BRIEF_SECONDS) if is_brief else {}
+    shorter = dict.fromkeys([*probes, "start"], _BRIEF_SECONDS) if is_brief else {}
     results, unknown = runner.gather({**probes, **parts}, survey.SECONDS, shorter)
     fields = {key: value for name in parts for key, value in results.pop(name, {}).items()}
     members, disks = fields.pop("members", []), results.pop("disks", ())
@@ -153,6 +154,7 @@ def _parts(target: Target, state: NodeState) -> _Parts:
         "journal": lambda: {"crash": rendered(last().text), "crash_kind": last().kind},
         "log": lambda: {"committed": log().committed, "terms": log().terms},
         "divergence": lambda: {"writes_only_here": divergence.look(instance(), unit(), log())},
+        "start": lambda: {"start_obstacles": next_start.for_report(instance(), state)},
         "members": lambda: _members(target),
         "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
         "files": lambda: {

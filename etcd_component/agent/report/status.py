@@ -16,7 +16,7 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import divergence, hidden_data, readiness, split_brain
+from etcd_component.agent.member import divergence, hidden_data, next_start, readiness, split_brain
 from etcd_component.agent.probes import crash, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, describe
@@ -33,6 +33,7 @@ from etcd_component.shared.machine.paths import Paths, clusters
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.lifecycle import JOINED
+from etcd_component.shared.members.next_start import described
 from etcd_component.shared.observation.member import ObservedMember
 
 if TYPE_CHECKING:
@@ -92,6 +93,7 @@ def _describe(paths: Paths) -> bool:
             "unit": lambda put: _describe_unit(put, paths, unit()),
             "files": lambda put: _describe_files(put, instance(), state, unit),
             "disk": lambda put: _describe_disks(put, instance(), unit),
+            "next start": lambda put: _describe_next_start(put, instance(), state),
             "services": lambda put: _describe_services(put, paths, state),
             "membership": lambda put: _describe_membership(put, instance(), state, unit()),
             "members": lambda put: _describe_members(put, instance(), Client(paths.pki)),
@@ -151,6 +153,12 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
             " `etcd-cluster help disks`"
         )
     return not missing
+
+
+def _describe_next_start(put: _Put, instance: Instance, state: NodeState) -> bool:
+    if obstacles := next_start.for_report(instance, state):
+        put(f"next start  {described(obstacles)}; " + next_start.advice(instance, obstacles))
+    return not obstacles
 
 
 def _describe_services(put: _Put, paths: Paths, state: NodeState) -> bool:

@@ -116,9 +116,9 @@ def has_left(paths: Paths) -> bool:
 
 
 def holds_member(data: Path) -> bool:
-    """Whether a data directory contains a member's WAL."""
+    """Whether a data directory contains a member's WAL. Like etcd, it ignores other files there."""
     try:
-        return any((data / "member" / "wal").iterdir())
+        return any(path.suffix == ".wal" for path in (data / "member" / "wal").iterdir())
     except OSError:
         return False
 

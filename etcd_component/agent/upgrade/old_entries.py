@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.gate import await_reconnection
 from etcd_component.agent.system.waits import attempts
@@ -19,7 +20,6 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
     from pathlib import Path
 
     from etcd_component.agent.decide.node_state import NodeState
@@ -81,31 +81,14 @@ def leave_behind(
 
 def newest_raft_snapshot(member: Path) -> int:
     """The index of the latest raft snapshot in a member's directory; 0 if there is none."""
-    return max((index for index, _ in _files(member / "snap", "snap")), default=0)
+    return max((index for index, _ in wal.numbered_files(member / "snap", "snap")), default=0)
 
 
 def log_has_old_entries(member: Path) -> bool:
     """Whether the WAL files that etcd still reads have such entries. Raises OSError."""
-    pieces = _files(member / "wal", "wal")
-    first_read = read_from([first for first, _ in pieces], newest_raft_snapshot(member))
+    pieces = wal.numbered_files(member / "wal", "wal")
+    first_read = wal.read_from([first for first, _ in pieces], newest_raft_snapshot(member))
     return any(_has_old_entries(piece) for _, piece in pieces[first_read:])
-
-
-def read_from(first_entries: Sequence[int], covered: int) -> int:
-    """The number of the first WAL file that etcd reads, given the first entry of each file.
-
-    etcd skips files whose successor starts at or before the latest raft snapshot.
-    """
-    return max(
-        (number for number, first in enumerate(first_entries) if first <= covered), default=0
-    )
-
-
-def _files(directory: Path, kind: str) -> list[tuple[int, Path]]:
-    """The files of one kind in etcd's order, each with the index from its name."""
-    named = re.compile(rf"[0-9a-f]{{16}}-([0-9a-f]{{16}})\.{kind}")
-    matches = ((named.fullmatch(path.name), path) for path in sorted(directory.glob(f"*.{kind}")))
-    return [(int(match[1], 16), path) for match, path in matches if match]
 
 
 def _has_old_entries(piece: Path) -> bool:

@@ -35,6 +35,8 @@ class ObservedMember:
     """Why it did not answer; empty if it did."""
     is_silent: bool = False
     """Whether it accepts connections without answering, as while it defragments at its start."""
+    is_unresolved: bool = False
+    """Whether the status could not resolve the name of its host."""
     token_refused: bool = False
     """Whether it answered but rejected the token."""
     reached: bool = False

@@ -6,6 +6,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.machine.missing_disk import Missing
+from etcd_component.shared.members.next_start import Obstacle
 from etcd_component.shared.space.disk import Disk
 
 SCHEMA = 1
@@ -161,6 +162,8 @@ class Facts:
     has_unreadable_backup_settings: bool = False
     stored_members: tuple[Member, ...] = ()
     """The member list in its database, if `members` is empty."""
+    start_obstacles: tuple[Obstacle, ...] = ()
+    """Why its etcd, which serves, could not start again."""
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
 
     @property

@@ -1,13 +1,16 @@
 """Fixtures for all unit tests of the agent."""
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from etcd_component.agent.etcd import client
+from etcd_component.agent.member import data_check, installation_check, next_start
 from etcd_component.agent.probes import network
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine import scratch
+from etcd_component.shared.members.next_start import DATA, Obstacle
 from tests.unit.agent.fake_cluster import etcd
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import joined, system
@@ -35,3 +38,21 @@ def no_links(monkeypatch):
     monkeypatch.setattr(network, "links_to", lambda *_: ())
     monkeypatch.setattr(client, "_is_rejected", lambda _: False)
     return real
+
+
+@pytest.fixture(autouse=True)
+def no_start_check(monkeypatch):
+    """Fake members have neither a process nor whole files. Returns the real way to the process."""
+    real = next_start._serving
+    monkeypatch.setattr(next_start, "_serving", lambda _: 0)
+    return real
+
+
+@pytest.fixture
+def doomed(no_start_check, monkeypatch):
+    """The member has lost its WAL, if it runs. Returns the look at its data."""
+    look = Mock(return_value=[Obstacle(DATA, "its WAL is gone")])
+    monkeypatch.setattr(next_start, "_serving", no_start_check)
+    monkeypatch.setattr(data_check, "look", look)
+    monkeypatch.setattr(installation_check, "look", lambda *_: ())
+    return look

@@ -29,6 +29,7 @@ READS_AFTER = {
     "install.binary:_link_if_down": "taking the lock",
     "install.hand_back:hand_back": "taking the lock",
     "lifecycle.bootstrap:_founder_watch": "each pause",
+    "lifecycle.join:_start": "the steps that lead to its decision",
     "lifecycle.join:_decide": "each step",
     "lifecycle.join:_observe": "a step that has changed the data",
     "lifecycle.join:_prepare": "a switch and a takeover",

@@ -15,6 +15,7 @@ from etcd_component.cli import status as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis import causes
 from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.members.next_start import DATA, Obstacle
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status import fix, formats
@@ -80,6 +81,8 @@ FAULTS = {
     "port in use": Fault(down(crash="address already in use"), (Action.OTHER,), True),
     "data lost": Fault(down(stage="lost", data="none"), REJOIN, True),
     "data broken": Fault(down(crash="tocommit", crash_kind="data"), REJOIN, True),
+    "WAL deleted": Fault(node(stage="lost", start_obstacles=(Obstacle(DATA, "gone"),)), REJOIN),
+    "unresolved": Fault(member(error="no name", is_unresolved=True), (Action.MEND_NETWORK,), True),
     "unmounted": Fault(down(stage="lost", missing_mount="/data"), ("mount ",), True),
     "no leader": Fault(member(**NO_LEADER), (Action.LOOK,), True),
     "hangs": Fault(member(error="no answer", is_silent=True), (Action.LOOK,), True),

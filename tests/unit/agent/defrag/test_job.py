@@ -129,3 +129,16 @@ def test_an_undeclared_kubernetes_is_known_by_its_keys(monkeypatch, count, resta
     run.count = count
     run.defragment(0, 1)
     assert run.requests[-1][0] == ("restart" if restarts else "maintenance/defragment")
+
+
+def test_a_member_that_could_not_start_again_is_not_restarted(monkeypatch, doomed):
+    monkeypatch.setattr(job, "Waiting", Mock())
+    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda *_: True)
+    monkeypatch.setattr(job.next_start, "look", doomed)
+    run = Recorded()
+    run.defragment(0, 1, by_restart=True)
+    assert run.requests[-1][0] == "maintenance/defragment"
+    monkeypatch.setattr(job, "defragments_unsafely", lambda _: True)
+    with pytest.raises(Refusal, match="its WAL is gone"):
+        run.defragment(0, 1)
+    assert "restart" not in [request[0] for request in run.requests]

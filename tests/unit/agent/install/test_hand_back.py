@@ -236,3 +236,9 @@ def test_unit_that_has_replaced_ours_is_not_disabled(adopted, etcd):
     etcd.running = {FORMER}
     adopted.run(HAND_BACK)
     assert UNIT in etcd.enabled
+
+
+def test_member_that_could_not_start_again_is_not_handed_back(adopted, etcd, doomed):
+    with pytest.raises(Refusal, match="its WAL is gone"):
+        adopted.run(HAND_BACK)
+    assert etcd.changes == []

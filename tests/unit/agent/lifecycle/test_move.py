@@ -215,3 +215,9 @@ def test_a_member_without_data_is_announced_but_not_started(moving):
     moving.lose_data()
     moving.run("move", peers=MOVED, rejoin=1)
     assert moving.changes == ["update 1"]
+
+
+def test_a_member_that_could_not_start_again_moves_only_with_a_rejoin(moving, doomed):
+    moving.refuses("move-start", "its WAL is gone", peers=MOVED)
+    moving.run("move-start", peers=MOVED, rejoin=1)
+    assert "stop" in moving.changes

@@ -263,3 +263,27 @@ def test_a_member_with_diverged_data_is_not_started_with_it(etcd, monkeypatch):
     monkeypatch.setattr(divergence, "look_before_rejoin", lambda _: "it is ahead")
     etcd.run("join", rejoin=1)
     assert etcd.changes[:2] == ["remove 1", "add 1"]
+
+
+@pytest.mark.parametrize("has_directory", [True, False])
+def test_a_member_that_could_not_start_again_rejoins_on_request(etcd, doomed, has_directory):
+    etcd.run("join")
+    assert etcd.changes == []
+    if not has_directory:
+        (etcd.data / "member").rename(etcd.data / "gone")
+    etcd.run("join", rejoin=1)
+    assert etcd.changes[:3] == ["stop", "remove 1", "add 1"]
+    assert etcd.is_turn_released
+
+
+@pytest.mark.parametrize(
+    ("trouble", "value", "message"),
+    [
+        ("down", {3}, "cannot be removed and rejoined"),
+        ("turn_holder", "etcd-3", "still has the turn"),
+        ("stalls_while", "moving the data aside", "keeps running"),
+    ],
+)
+def test_a_member_that_serves_rejoins_only_in_its_turn(etcd, doomed, trouble, value, message):
+    setattr(etcd, trouble, value)
+    etcd.refuses("join", message, rejoin=1)

@@ -83,7 +83,7 @@ class Steps:
 def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
     result = Steps()
 
-    def gate(*_: object) -> Pass | None:
+    def gate(*_: object, **__: object) -> Pass | None:
         result.performed.append("gate")
         return next(result.passes)
 
@@ -607,3 +607,9 @@ def test_a_rollout_without_a_repair_keeps_the_number_of_the_last_one(etcd):
     etcd.run("rollout", repair=2)
     etcd.run("rollout")
     assert etcd.state.repair_done == 2
+
+
+def test_member_that_could_not_start_again_is_not_restarted(etcd, doomed):
+    etcd.leader = 1
+    etcd.refuses("rollout", "its WAL is gone. Fix: do not stop it, and take a backup now")
+    assert etcd.is_turn_released

@@ -202,3 +202,8 @@ def test_a_takeover_keeps_a_snapshot(lost):
 def test_a_takeover_keeps_no_snapshot_without_a_request(lost):
     lost.run("join", adopt="ab")
     assert not any(lost.paths.snapshots.glob("*"))
+
+
+def test_a_member_that_could_not_start_again_is_not_restarted(lost, doomed):
+    lost.turn_holder = "etcd-3"
+    lost.refuses("join", "its WAL is gone", adopt="ab")

@@ -207,3 +207,7 @@ def test_a_unit_that_keeps_its_name_starts_at_boot_even_if_the_adoption_ends_ear
     claimed.is_connected = False
     claimed.refuses("join", "has no connection to it", ["restart"])
     assert claimed.enabled == {UNIT}
+
+
+def test_a_member_that_could_not_start_again_is_not_switched(claimed, doomed):
+    claimed.refuses("join", "its WAL is gone")

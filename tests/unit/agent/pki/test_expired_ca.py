@@ -133,3 +133,11 @@ def test_member_that_has_left_is_not_restarted_for_a_new_ca(started_with, instal
             Instance.load(machine.paths), node_state.read(machine.paths)
         )
     calls.restart.assert_not_called()
+
+
+def test_member_that_could_not_start_again_keeps_running(started_with, install_tls, doomed):
+    calls = started_with(-1)
+    with mock.patch.object(expired_ca.next_start, "in_data", doomed):
+        install_tls(**files_of(OWN, 30))
+    doomed.assert_called()
+    calls.restart.assert_not_called()

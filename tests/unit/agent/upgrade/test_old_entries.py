@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_component.agent.etcd.wal import read_from
 from etcd_component.agent.member import software
 from etcd_component.agent.upgrade import old_entries
 from etcd_component.agent.upgrade.old_entries import (
     log_has_old_entries,
     must_be_left_behind,
     newest_raft_snapshot,
-    read_from,
 )
 from tests.unit.agent.fake_cluster import VERSION
 from tests.unit.agent.fake_etcd import instance

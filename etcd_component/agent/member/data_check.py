@@ -1,0 +1,104 @@
+"""Compares the data on the disk with the files that a running etcd has open.
+
+etcd goes on with a file that was deleted or replaced, and misses it only at its next start. It
+keeps its database open, and the WAL files since its last Raft snapshot.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.system import host
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.io import files
+from etcd_component.shared.members.next_start import DATA, DATABASE, Obstacle
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.values.parsing import as_number, captured
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+
+class _OpenFile(NamedTuple):
+    name: str
+    status: os.stat_result
+    position: int
+
+    def is_at(self, path: Path) -> bool:
+        return path.exists() and os.path.samestat(self.status, path.stat())
+
+
+def look(member: Path, pid: int, version: str) -> Iterator[Obstacle]:
+    """What a start of this version would miss in a `member` directory. Raises OSError.
+
+    etcd replaces and deletes these files itself, so only what a second look finds too counts.
+    """
+    for directory in (member, member / "wal", member / "snap"):
+        if not directory.is_dir():
+            yield Obstacle(DATA, f"{directory} is missing")
+            return
+    held = [*_open_files(pid)]
+    problem = _log_fault(member / "wal", [each for each in held if ".wal" in each.name])
+    if not problem and minors.like(minor_of(version)).starts_from_snap_file:
+        problem = _snapshot_fault(member)
+    if problem:
+        yield Obstacle(DATA, problem)
+    yield from _of_database(member / "snap" / "db", held)
+
+
+def _open_files(pid: int) -> Iterator[_OpenFile]:
+    process = host.PROC / str(pid)
+    for link in process.glob("fd/*"):
+        target = Path(files.link_target(link).removesuffix(" (deleted)"))
+        # The descriptor may be closed meanwhile.
+        with contextlib.suppress(OSError):
+            if target.is_absolute():
+                position = captured(r"^pos:\s*(\d+)", (process / "fdinfo" / link.name).read_text())
+                yield _OpenFile(target.name, link.stat(), as_number(position))
+
+
+def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
+    pieces = [path for _, path in wal.numbered_files(directory, "wal")]
+    if not pieces:
+        return f"the WAL files in {directory} are missing"
+    for each in sorted(held):
+        path = directory / each.name
+        if path not in pieces or not each.is_at(path):
+            return f"{path} was deleted, renamed or replaced"
+        if wal.readable_length(path) < each.position:
+            return f"{path} was truncated or overwritten"
+    # The checksums run through all files, also those that etcd has closed.
+    for before, after in zip(pieces, pieces[1:]):
+        if int(after.name[:16], 16) != int(before.name[:16], 16) + 1:
+            return f"the WAL file before {after} is missing"
+    return ""
+
+
+def _snapshot_fault(member: Path) -> str:
+    """A start needs a snapshot file after which the WAL has every entry, or else the whole log."""
+    snapshots = wal.numbered_files(member / "snap", "snap")
+    newest = max((index for index, path in snapshots if files.has_content(path)), default=0)
+    if wal.has_all_after(member, newest):
+        return ""
+    return f"the newest .snap file in {member / 'snap'} is missing"
+
+
+def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[Obstacle]:
+    # At the end of a defragmentation no database is open, and after a snapshot from the leader two.
+    databases = [
+        each for each in held if each.name.startswith("db") and not each.name.startswith("db.tmp")
+    ]
+    if not path.is_file():
+        yield Obstacle(DATABASE, f"{path} is missing")
+    elif databases and not any(each.is_at(path) for each in held):
+        yield Obstacle(DATABASE, f"{path} was replaced")
+    else:
+        try:
+            database_file.read(path)
+        except database_file.Damaged as error:
+            yield Obstacle(DATA, f"{path} cannot be opened, because {error}")

@@ -1,0 +1,52 @@
+"""Whether another user may open a file, judged without becoming that user.
+
+`privileges.run_as` would need a fork beside other threads, and capabilities that timers lack.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import struct
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.system.privileges import User
+
+# See ioctl_iflags(2). The numbers are the same on x86_64 and arm64.
+_GET_FLAGS, _IMMUTABLE_OR_APPEND_ONLY = 0x80086601, 0x30
+
+
+def denies(path: Path, user: User, access: int) -> bool:
+    """Whether its mode denies an access such as `os.R_OK`. False if missing or left to an ACL."""
+    try:
+        status = path.stat()
+    except OSError:
+        return False
+    owner, group, others = (status.st_mode >> shift for shift in (6, 3, 0))
+    if status.st_uid == user.uid:
+        granted = owner
+    elif _has_acl(path):
+        granted = group | others  # The bits of the group are the most that an entry grants.
+    else:
+        granted = group if status.st_gid in {user.gid, *user.groups} else others
+    return granted & access != access
+
+
+def _has_acl(path: Path) -> bool:
+    with contextlib.suppress(OSError):
+        return any("acl" in name for name in os.listxattr(path))
+    return False
+
+
+def is_immutable(path: Path) -> bool:
+    """Whether `chattr` has made it immutable or append-only."""
+    with contextlib.suppress(OSError), contextlib.ExitStack() as opened:
+        descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOFOLLOW)
+        opened.callback(os.close, descriptor)
+        (flags,) = struct.unpack_from("i", fcntl.ioctl(descriptor, _GET_FLAGS, bytes(8)))
+        return bool(flags & _IMMUTABLE_OR_APPEND_ONLY)
+    return False

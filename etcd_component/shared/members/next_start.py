@@ -1,0 +1,76 @@
+"""What would keep a running member from starting again, and the advice for it. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
+from etcd_component.advice.text import Text
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+DATA = "data"
+"""The data on the disk is incomplete, so only the running process has all of it."""
+DATABASE = "database"
+"""The same for the file `db` alone, which a defragmentation writes again."""
+INSTALLATION = "installation"
+"""A repair installs what is missing."""
+MACHINE = "machine"
+"""The administrator has to change something on the node."""
+
+
+@dataclass(frozen=True)
+class Obstacle:
+    """One reason why the next start of a member would fail."""
+
+    kind: str
+    evidence: str
+    cure: str = ""
+    """For the kind MACHINE, what to do on the node."""
+
+    @property
+    def is_of_data(self) -> bool:
+        """Whether a stop would lose the member's data."""
+        return self.kind in {DATA, DATABASE}
+
+
+def described(obstacles: Sequence[Obstacle]) -> str:
+    """The problem, to be printed after the member's name."""
+    return "etcd runs, but could not start again: " + "; ".join(each.evidence for each in obstacles)
+
+
+def back_up(name: str, *, has_backups: bool) -> Remedy:
+    """How to save the data that only the process has. Neither way needs an update."""
+    command, where = Command("etcd-cluster backup"), ""
+    if not has_backups:
+        cluster = name.rpartition("-")[0]
+        chosen = "" if cluster == "etcd" else f"ETCD_CLUSTER={cluster} "
+        command = Command(f"{chosen}etcdctl --user root snapshot save /root/{name}.db", name)
+        where = " on its node"
+    return Remedy(
+        "do not stop it, and take a backup now with {command}{where}", command=command, where=where
+    )
+
+
+def advice(name: str, obstacles: Sequence[Obstacle], *, has_backups: bool) -> str:
+    """What to do first. The cure for the data depends on the other members."""
+    if any(each.is_of_data for each in obstacles):
+        return back_up(name, has_backups=has_backups) + "; then follow `etcd-cluster status`"
+    if cures := [each.cure for each in obstacles if each.cure]:
+        return f"on its node, {' and '.join(dict.fromkeys(cures))}"
+    repair = Edit("etcd_repair", Change.RAISE, name)
+    return Remedy("raise {repair} on its {host} and run {up}", repair=repair, up=UP)
+
+
+def objection(name: str, obstacles: Sequence[Obstacle], *, has_backups: bool) -> str:
+    """Why the member must not restart; empty without obstacles."""
+    if not obstacles:
+        return ""
+    return Text(
+        "{name} is not restarted: {problem}. Fix: {fix}",
+        name=name,
+        problem=described(obstacles),
+        fix=advice(name, obstacles, has_backups=has_backups),
+    )
