@@ -24,6 +24,7 @@ _OPTIONAL = {
     "stored_members",
     "has_unreadable_backup_settings",
     "readings",
+    "refusal",
     "start_obstacles",
 }
 """Fields that the agent of an earlier release omits."""

@@ -45,7 +45,10 @@ def status(stack: str, *, over_ssh: bool = True) -> list[Report]:
 def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool) -> Report:
     if cluster.missing:
         silent = _without_login(cluster) if over_ssh else {}
-        return analyze(Observation(cluster, {}, ClusterStatus(), silent, time.time()))
+        refusals = _refusals(_of_unformed(cluster, silent)) if over_ssh else {}
+        return analyze(
+            Observation(cluster, {}, ClusterStatus(), silent, time.time(), refusals=refusals)
+        )
     tls = members.client_context(cluster, directory)
     facts: dict[str, Facts | str] = {}
     tunnels: dict[str, Dial] = {}
@@ -69,7 +72,28 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
     urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]
     dial = next((tunnels[url] for url in urls if statuses[url].via_node), connection.dial)
     former = query_former(cluster, facts.values(), tls, dial)
-    return analyze(Observation(cluster, statuses, cluster_status, facts, time.time(), former))
+    return analyze(
+        Observation(cluster, statuses, cluster_status, facts, time.time(), former, _refusals(facts))
+    )
+
+
+def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:
+    return {
+        name: each.refusal
+        for name, each in facts.items()
+        if isinstance(each, Facts) and each.refusal
+    }
+
+
+def _of_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str, Facts | str]:
+    """The facts of the claimed machines that accept a login, by instance."""
+    claimed = {
+        each.name: (each.data_dir, each.login)
+        for each in cluster.members
+        if each.login and each.name not in silent
+    }
+    facts = for_each(lambda node: nodes.inspect(cluster.name, *node), claimed.values())
+    return dict(zip(claimed, facts, strict=True))
 
 
 def _without_login(cluster: DesiredCluster) -> dict[str, str]:

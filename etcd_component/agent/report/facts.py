@@ -38,6 +38,7 @@ from etcd_component.agent.runtime import (
     claim_file,
     formats,
     install_program,
+    last_refusal,
     node_state,
     required_disks,
 )
@@ -78,7 +79,13 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     part that is late or fails keep their defaults, and `readings.unknown` names it.
     """
     held, program = claim_file.held(paths), install_program.installed_sha256()
-    facts = Facts(held.owner, program, NO_CONFIGURATION, instance=held.name)
+    facts = Facts(
+        held.owner,
+        program,
+        NO_CONFIGURATION,
+        instance=held.name,
+        refusal=last_refusal.reason(paths),
+    )
     data = required_disks.recorded_data(paths) or data
     parts: _Parts = {"mounts": lambda: _missing_disk(paths, data)}
     # These go first, because each use of a missing automount blocks.

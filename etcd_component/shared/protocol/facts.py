@@ -164,6 +164,8 @@ class Facts:
     """The member list in its database, if `members` is empty."""
     start_obstacles: tuple[Obstacle, ...] = ()
     """Why its etcd, which serves, could not start again."""
+    refusal: str = ""
+    """The message with which it has refused a step of the last update; empty if it has not."""
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
 
     @property
