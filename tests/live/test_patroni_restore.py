@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import base64
 import json
 
 import pytest
 
 from dev.clients.rows import writing_rows
+from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
@@ -37,7 +39,8 @@ def stack(pair, project, connect, tmp_path):
     wait_for_standby(pair)
     connect(stack)("put", "/app/leader", "old")
     shell(pair.lab, FIRST, "etcd-node backup")
-    connect(stack)("snapshot", "save", str(tmp_path / "old.db"))
+    newest = shell(pair.lab, FIRST, "base64 -w0 $(ls /var/backups/etcd/*.db | tail -n 1)")
+    (tmp_path / "old.db").write_bytes(base64.b64decode(newest))
     connect(stack)("put", "/app/leader", "new")
     switch_over(pair, *leader_and_replica(pair))
     wait_for_standby(pair)
@@ -131,7 +134,10 @@ def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoin
 
 
 @pytest.mark.slow
-def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(pair, nodes, stack, connect):
+def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
+    pair, nodes, stack, connect, tmp_path
+):
+    """Afterwards, the commands of the manual read the old configuration."""
     configure(pair, "maximum_lag_on_failover=7000000")
     with writing_rows(pair):
         nodes.kill(FIRST)
@@ -144,13 +150,27 @@ def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(pair, nodes, st
     assert "by acquiring session lock" in pair.journals(200)
     assert "7000000" in value(connect(stack), "/pg/main/config")
 
+    page = (CHECKOUT / "docs/emergencies/restore.md").read_text()
+    recipe = page.partition("on purpose")[2].split("```")[1].removeprefix("shell")
+    password = stack.shell_variables(f". {tmp_path}/pg-main/etcdctl.env")["ETCDCTL_PASSWORD"]
+    backup = base64.b64encode((tmp_path / "old.db").read_bytes()).decode()
+    shell(nodes, FIRST + 2, "base64 -d >/tmp/backup.db", stdin=backup)
+    script = f"cd /tmp; export ETCDCTL_PASSWORD=$(cat){recipe}cat config.json"
+    old = json.loads(shell(nodes, FIRST + 2, script, stdin=password).splitlines()[-1])
+    assert (old["loop_wait"], old.get("maximum_lag_on_failover")) == (2, None)
+
 
 @pytest.mark.slow
 def test_a_paused_primary_outlasts_a_restore_onto_new_machines(
     pair, nodes, stack, connect, tmp_path
 ):
+    """Patroni's password is newer than the backup, and the update ends before it sets users."""
     leader, system = pair.leader, value(connect(stack), "/pg/main/initialize")
     pair.patronictl("pause", "--wait")
+    stack.edit(etcd_clients=CLIENTS | {"pg-main": CLIENTS["pg-main"] | {"password_generation": 2}})
+    stack.up()
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    client = connect(stack)
     before = [(each.role, each.started, each.timeline) for each in pair.members()]
     with writing_rows(pair) as rows:
         for number in (FIRST, FIRST + 1, FIRST + 2):
@@ -158,9 +178,9 @@ def test_a_paused_primary_outlasts_a_restore_onto_new_machines(
             nodes.wipe(number)
             nodes.start(number)
         stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": 1})
-        assert "Patroni's keys in /pg/main/ were left out" in stack.up().text
-        client = connect(stack)
+        stack.kill_up_when("restore-switch created")
         assert_locked_by(pair, client, leader)
+        stack.up()
         pair.wait_until(lambda: value(client, "/pg/main/config"), "config")
         assert json.loads(value(client, "/pg/main/config"))["pause"]
         assert value(client, "/pg/main/initialize") == system

@@ -101,10 +101,13 @@ def test_an_interrupted_switch_reads_the_data_that_it_has_set_aside(joined, edit
     assert written_config(edits) == b"own"
 
 
-def test_the_config_of_a_member_that_missed_a_restore_is_left_out(joined, edits, monkeypatch):
+def test_the_config_of_a_member_that_missed_a_restore_is_left_out(
+    joined, edits, monkeypatch, capsys
+):
     monkeypatch.setattr(current, "record", MagicMock(fenced=lambda *_: True))
     joined.run(SWITCH)
     assert written_config(edits) is None
+    assert "Patroni's keys in /pg/ were left out" in capsys.readouterr().out
 
 
 def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits, database):
