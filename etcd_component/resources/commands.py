@@ -118,6 +118,7 @@ class Machine:
             connection = self._either_connection(keeps, recorded)
         run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address))
+        opts = opts.merge(node_warnings.hooks())
         command = remote.Command(
             name,
             connection=self.derived(connection),

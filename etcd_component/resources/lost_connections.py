@@ -11,7 +11,7 @@ from typing import Final
 
 import pulumi
 
-from etcd_component.resources import display, run, sdk
+from etcd_component.resources import display, run
 
 _LOST: Final = re.compile(
     r"without exit status|connection (lost|closed|reset|timed out)|broken pipe|\bEOF\b",
@@ -28,25 +28,13 @@ _NO_LOGIN: Final = re.compile(r"failed attempts: ")
 
 def explained(name: str, address: str) -> pulumi.ResourceOptions:
     """The options of the step `name`, which connects to the machine with this address."""
-    if not _can_hook():
+    if not run.can_hook():
         return pulumi.ResourceOptions()
     current = run.current()
     current.machines[name] = address
     if current.error_hook is None:
         current.error_hook = pulumi.ErrorHook("etcd-ssh", partial(_report, current.machines))
     return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[current.error_hook]))
-
-
-def _can_hook() -> bool:
-    """If a hook does not answer, the engine shows that error in place of the step's own.
-
-    With `--continue-on-error`, the program may end before its steps. An inline program or a package
-    shares its process with other runs, so it starts no server for hooks.
-    """
-    if sdk.is_mocked() or pulumi.runtime.is_dry_run() or run.is_inline():
-        return False
-    is_package = pulumi.runtime.get_root_resource() is None
-    return not (is_package or run.current().invoked.line.is_on("continue-on-error"))
 
 
 def _report(machines: Mapping[str, str], failed: pulumi.ErrorHookArgs) -> bool:

@@ -31,8 +31,42 @@ def show(current: Run, step: str, stdout: str) -> None:
             display.warn(text)
 
 
+def hooks() -> pulumi.ResourceOptions:
+    """The options of a Command that show its warnings when it has run.
+
+    The engine waits for a hook. It does not wait for the program to read a step's output once
+    another step has failed.
+    """
+    if not run.can_hook():
+        return pulumi.ResourceOptions()
+    current = run.current()
+
+    async def ran(step: pulumi.ResourceHookArgs) -> None:  # The SDK needs a function with a name.
+        await _ran(current, step)
+
+    if current.warning_hook is None:
+        options = pulumi.ResourceHookOptions(ignore_errors=True)
+        current.warning_hook = pulumi.ResourceHook("etcd-warnings", ran, options)
+    hook = current.warning_hook
+    binding = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
+    return pulumi.ResourceOptions(hooks=binding)
+
+
+async def _ran(current: Run, step: pulumi.ResourceHookArgs) -> None:
+    # A program may have made the output secret. The agent prints no secrets.
+    old, new = [
+        await pulumi.Output.from_input((outputs or {}).get("stdout")).future()
+        for outputs in (step.old_outputs, step.new_outputs)
+    ]
+    # The update of a Command without a script keeps the output of its last run.
+    if new and new != old:
+        show(current, step.name, new)
+
+
 def follow_step(command: remote.Command) -> None:
-    """Show the warnings of a Command if it runs, before any step that depends on it begins."""
+    """In a run without hooks, show a Command's warnings before the steps that depend on it."""
+    if run.can_hook():
+        return
     current, name = run.current(), command.pulumi_resource_name
 
     def relay(stdout: str | None) -> None:
@@ -57,7 +91,8 @@ def follow_deletions() -> None:
 
 @contextmanager
 def _following(current: Run) -> Iterator[None]:
-    deleted = (each for each in current.previous.deletions if each.name not in current.commands)
+    possible = () if current.failed else current.previous.deletions
+    deleted = (each for each in possible if each.name not in current.commands)
     logins, context = {each.login for each in deleted}, copy_context()
 
     def follow(keys: Path, login: Login) -> Follower | None:

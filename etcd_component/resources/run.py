@@ -57,6 +57,7 @@ class Run:
     machines: dict[str, str] = field(default_factory=dict)
     """The address for each step, by its name, for `error_hook`."""
     error_hook: pulumi.ErrorHook | None = None
+    warning_hook: pulumi.ResourceHook | None = None
     warned: set[str] = field(default_factory=set)
     """The warnings of nodes that were shown."""
     follows_deletions: bool = False
@@ -144,6 +145,18 @@ def _watch_failures(run: Run) -> None:
 def is_inline() -> bool:
     """Whether the Automation API runs the program, without the environment of its workspace."""
     return threading.current_thread() is not threading.main_thread()
+
+
+def can_hook() -> bool:
+    """Whether hooks would answer. If one does not, its error may hide that of the step.
+
+    With `--continue-on-error`, the program may end before its steps. An inline program or a package
+    shares its process with other runs, so it starts no server for hooks.
+    """
+    if sdk.is_mocked() or pulumi.runtime.is_dry_run() or is_inline():
+        return False
+    is_package = pulumi.runtime.get_root_resource() is None
+    return not (is_package or current().invoked.line.is_on("continue-on-error"))
 
 
 def _full_stack_name() -> str:

@@ -35,12 +35,10 @@ def no_probes(monkeypatch):
 
 
 @pytest.fixture(autouse=True)
-def journal(monkeypatch):
-    """The lines that the agent logs, which must not reach the journal of this machine."""
-    lines = []
+def no_journal(monkeypatch):
+    """The agent's warnings must not reach the journal of this machine."""
     monkeypatch.setattr(output._State, "warnings", ())
-    monkeypatch.setattr(frame, "_log", lines.extend)
-    return lines
+    monkeypatch.setattr(frame, "_log", lambda _: None)
 
 
 @pytest.fixture

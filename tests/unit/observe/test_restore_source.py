@@ -173,7 +173,7 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
     monkeypatch.setattr("etcd_component.resources.observation.silent_ports", lambda _: [])
     monkeypatch.setattr("etcd_component.observe.uploads.faults", lambda _: [])
-    monkeypatch.setattr("etcd_component.resources.lost_connections._can_hook", lambda: False)
+    monkeypatch.setattr("etcd_component.resources.run.can_hook", lambda: False)
     monkeypatch.setattr("etcd_component.resources.observation.with_progress", lambda _, c, __: c)
     monkeypatch.setattr("etcd_component.resources.restore_readings.transfer", lambda *_: [])
     model = cluster(3, backup=Backup(), restore=LATEST)

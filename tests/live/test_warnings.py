@@ -1,0 +1,127 @@
+"""The warnings of nodes stay on the terminal, after the update in which their step ran."""
+
+import sys
+
+import pytest
+
+from dev.driver.stack import CHECKOUT, NO_CHECKPOINTS
+from dev.nodes.inspection import FIRST, shell
+from tests.live.conftest import inventory
+from tests.live.hosts import write_hosts
+from tests.terminal import converse
+
+pytestmark = pytest.mark.feature("previews")
+
+UP = "pulumi up --yes --skip-preview --stack"
+WITHOUT_HOOKS = UP.replace("--yes", "--yes --continue-on-error")
+CLI = f"{sys.executable} -m etcd_component"
+READ = [{"permission": "read", "prefix": "/a/"}]
+STRANGER = "warning: etcd-declared: unmanaged: user stranger"
+DEPENDENT = r"""
+printf '[Unit]\nRequires=etcd.service\n[Service]\nExecStart=sleep infinity\n' \
+  >/run/systemd/system/database.service
+systemctl start database
+"""
+LIBRARY = """\
+import os, time, pulumi
+from etcd_component import EtcdCluster
+from etcd_component.resources.program import load
+from etcd_component.resources.stack_settings import stack_setting
+
+def hide(args):
+    if args.type_ == "command:remote:Command":
+        secret = pulumi.ResourceOptions(additional_secret_outputs=["stdout"])
+        return pulumi.ResourceTransformationResult(args.props, args.opts.merge(secret))
+
+pulumi.runtime.register_stack_transformation(hide)
+(model,) = load(stack_setting, os.environ).clusters
+"""
+BESIDE_A_FAILURE = """\
+from etcd_component.resources.commands import Machine
+
+machine = Machine(model.instances[0].node, "", lost=False)
+done = "echo 'ready [etcd-node test done]'"
+def step(name, script, *after):
+    script = f"echo warning: take care of $(echo {name}); {script}"
+    return machine.run(name, create=script, opts=pulumi.ResourceOptions(depends_on=[*after]))
+def until(file):
+    return f"until [ -e /tmp/{file} ]; do sleep 0.1; done"
+
+first = step("first", done)
+step("failing", f"{until('begun')}; touch /tmp/failed; exit 1", first)
+last = step("last", f"touch /tmp/begun; {until('failed')}; sleep 1; {done}", first)
+# A real program is busy when a step ends.
+last.id.apply(lambda _: time.sleep(2))
+"""
+
+
+def at_the_end(stack, line, status=0):
+    """What a command leaves on a terminal below Pulumi's table, as one line."""
+    project = stack.project
+    environment = project.environment | NO_CHECKPOINTS
+    if line.startswith(CLI):
+        environment["PYTHONPATH"] += f":{CHECKOUT}"
+    else:
+        environment |= project.forked[project.program]
+    screen = converse(f"{line} {stack.name} || exit 1", [], project.program, environment, status)
+    return " ".join(
+        (screen if line.startswith(CLI) else screen.partition("Diagnostics:")[2]).split()
+    )
+
+
+@pytest.fixture
+def main(project):
+    file = project.program / "__main__.py"
+    before = file.read_text()
+    yield file
+    file.write_text(before)
+
+
+def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect):
+    stack = project.running(inventory(nodes, 1))
+    etcdctl = connect(stack)
+    etcdctl("user", "add", "stranger", "--no-password")
+    stack.edit(etcd_roles={"a": READ, "b": READ, "c": READ})
+    assert at_the_end(stack, UP).count(STRANGER) == 1
+    assert STRANGER not in at_the_end(stack, WITHOUT_HOOKS.replace("--skip-preview", ""))
+
+    for role in "bc":
+        etcdctl("user", "grant-role", "stranger", role)
+    stack.edit(etcd_roles={"a": READ, "b": READ})
+    text = at_the_end(stack, WITHOUT_HOOKS)
+    assert text.count(STRANGER) == 1
+    assert text.count("unmanaged: user stranger") == 1
+    assert text.count(f"warning: {nodes.address(0)}: role c was removed from: stranger") == 1
+
+    stack.edit(etcd_roles={"a": READ})
+    text = at_the_end(stack, f"{CLI} up --yes --skip-preview")
+    assert text.count("unmanaged: user stranger") == text.count("role b was removed from") == 1
+    assert "role c" not in text
+    assert f"Warnings above: {text.count('warning: ')}." in text
+
+
+def test_warnings_stay_before_in_and_after_a_step_that_fails(nodes, project, main):
+    main.write_text(LIBRARY + BESIDE_A_FAILURE)
+    text = at_the_end(project.stack(inventory(nodes, 1)), UP, status=1)
+    assert [text.count(f"take care of {name}") for name in ("first", "failing", "last")] == [1] * 3
+
+
+@pytest.mark.slow
+def test_a_library_with_secret_outputs_warns_of_a_removal_and_a_destroy(nodes, project, main):
+    main.write_text(LIBRARY + 'EtcdCluster("etcd", model)\n')
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
+    shell(nodes, FIRST, "touch /usr/local/sbin/etcdctl")
+    kept, harmed = "was not created by etcd-node and is kept", "so its next start will fail"
+    assert kept in at_the_end(stack, UP)
+    assert kept not in at_the_end(stack, WITHOUT_HOOKS)
+
+    for number in (FIRST, FIRST + 1):
+        shell(nodes, number, DEPENDENT)
+    write_hosts(stack, nodes, {1: {}})
+    stack.write({"sshUser": "admin"} | stack.config)
+    text = at_the_end(stack, UP)
+    assert text.count(harmed) == 1
+    assert "hook" not in text
+    assert f"warning: {nodes.address(1)}: database.service has Requires=etcd.service" in text
+    assert not shell(nodes, FIRST + 1, "grep -lx journalctl /proc/*/comm", check=False)
+    assert at_the_end(stack, f"{CLI} destroy --yes --skip-preview").count(harmed) == 1
