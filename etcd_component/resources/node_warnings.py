@@ -5,7 +5,7 @@ all of its output, so only the steps that succeed are treated here.
 """
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from functools import partial
@@ -97,7 +97,8 @@ def _following(current: Run) -> Iterator[None]:
 
     def follow(keys: Path, login: Login) -> Follower | None:
         # Pulumi's log finds the engine in the context, which a new thread lacks.
-        take = partial(context.copy().run, show, current, login.host)
+        in_context: Callable[..., None] = context.copy().run
+        take = partial(in_context, show, current, login.host)
         with suppress(InspectionError, OSError):  # The deletions must run nevertheless.
             return Follower(login, keys, take)
         return None

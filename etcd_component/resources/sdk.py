@@ -195,7 +195,8 @@ def around_deletions(manager: Callable[[], AbstractContextManager[None]]) -> Non
         with manager():
             return signal(request, **options)
 
-    monitor.SignalAndWaitForShutdown = partial(copy_context().run, within)
+    in_context: Callable[..., Any] = copy_context().run
+    monitor.SignalAndWaitForShutdown = partial(in_context, within)
 
 
 def require(
