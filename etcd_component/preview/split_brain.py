@@ -27,7 +27,8 @@ def refusal(found: Sequence[Side], step: PlannedChanges) -> str:
         if not ({*side.names} <= {*step.rejoins} and sides.side_to_join(side, found))
         if side.running or not {*side.names} <= {*step.rejoins, *step.leaves, *step.lost}
     ]
-    changes = step.restarts or step.joins or step.rejoins or step.leaves or step.lost
+    lost = [name for name in step.lost if sides.side_of(name, found)]
+    changes = step.restarts or step.joins or step.rejoins or step.leaves or lost
     if not changes or len(remaining) <= 1:
         return ""
     return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"

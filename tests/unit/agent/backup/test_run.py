@@ -630,6 +630,14 @@ def test_pruning_keeps_the_upload_that_another_member_has_begun(member):
     assert begun in member.stores["one"].contents
 
 
+def test_the_smaller_side_of_a_split_brain_takes_no_backup_and_may_rejoin(member, monkeypatch):
+    monkeypatch.setattr(backup.split_brain, "objection_to_backup", lambda _: "it is split")
+    before_change(member)
+    with pytest.raises(Refusal, match="it is split"):
+        member.run()
+    assert member.snapshots == 0
+
+
 def test_no_backup_holds_up_the_end_of_a_move(member):
     markers.begin_move(member.machine.paths, "10.0.0.9")
     before_change(member)

@@ -1,10 +1,16 @@
 """The commands of the agent in a split brain."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from etcd_component.agent.member import split_brain, start
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.member import gate, split_brain, start
 from etcd_component.agent.runtime.options import PeerOptions
+from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_cluster import PEERS, listed
+from tests.unit.agent.fake_members import FreeTurn
 from tests.unit.databases import write_member
 
 SPLIT = "the cluster is split into"
@@ -24,12 +30,28 @@ def force(etcd, number):
         ("rollout", {}),
         ("leave", {}),
         ("access", {}),
+        ("declare", {}),
         ("remove-member", {"lost": "etcd-4=https://10.0.0.4:2380"}),
     ],
 )
 def test_neither_side_is_changed(etcd, odd, command, options):
     force(etcd, odd)
     etcd.refuses(command, SPLIT, **options)
+
+
+def test_the_gate_without_a_login_counts_no_voter_of_another_side(etcd):
+    force(etcd, 3)
+    run, client = SimpleNamespace(waits=Waits()), Client(etcd.paths.pki)
+    with pytest.raises(Refusal, match=SPLIT):
+        gate.await_others(run, etcd.instance, client, FreeTurn(), "restarted")
+
+
+def test_a_stopped_side_leaves_with_a_warning(etcd, capsys):
+    force(etcd, 1)
+    etcd.running.clear()
+    etcd.run("leave")
+    assert etcd.changes == ["remove 1"]
+    assert SPLIT in "".join(capsys.readouterr())
 
 
 def test_the_smaller_side_rejoins_although_it_runs(etcd, capsys):
