@@ -95,7 +95,8 @@ def _groups(accounts: Sequence[Account]) -> list[Side]:
         linked = [group for group in groups if any(_agree(new, each) for each in group)]
         groups = [group for group in groups if group not in linked]
         groups.append([*(each for group in linked for each in group), new])
-    return [Side(tuple(group)) for group in sorted(groups, key=lambda group: group[0].name)]
+    found = (Side(tuple(sorted(group, key=lambda each: each.name))) for group in groups)
+    return sorted(found, key=lambda side: side.names)
 
 
 def _agree(one: Account, other: Account) -> bool:

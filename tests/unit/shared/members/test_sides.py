@@ -29,7 +29,7 @@ def account(text):
         pytest.param("1:1 2:2 3:3", "1 2 3", id="all forced"),
         pytest.param("1:123* 2:123 3:123", "1 23", id="restored with the same list"),
         pytest.param("1:* 2:123", "1 2", id="only its cluster ID is known"),
-        pytest.param("1:12* 2:12* 3:12345 4:12345 5:12345", "12 345", id="two of five"),
+        pytest.param("5:12345 2:12* 3:12345 4:12345 1:12*", "12 345", id="two of five"),
     ],
 )
 def test_sides(accounts, sides):
