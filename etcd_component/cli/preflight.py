@@ -121,11 +121,11 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
         return False, render(fault, cluster.terms)
-    reason = render(reason, cluster.terms)
+    why = render(reason, cluster.terms)
     if status == 0:
         first = printed.strip().partition("\n")[0][:100]
-        reason = f"unexpected output from the node: `{first}`"
-    return False, f"not checked: {reason}{advice if status == client.UNREACHABLE else ''}"
+        why = f"unexpected output from the node: `{first}`"
+    return False, f"not checked: {why}{advice if status == client.UNREACHABLE else ''}"
 
 
 def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
