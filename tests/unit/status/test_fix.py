@@ -48,6 +48,10 @@ def no_login(seen, seq):
     return replace(seen, facts={**seen.facts, f"etcd-{seq}": "Permission denied (publickey)."})
 
 
+def unresolved(seen, seq):
+    return with_status(off(seen, seq), seq, error="no name", reached=False, is_unresolved=True)
+
+
 def other_url(seen, seq):
     listed = [
         replace(each, peer_urls=("https://x:1",)) if each.id == seq else each
@@ -82,7 +86,7 @@ FAULTS = {
     "data lost": Fault(down(stage="lost", data="none"), REJOIN, True),
     "data broken": Fault(down(crash="tocommit", crash_kind="data"), REJOIN, True),
     "WAL deleted": Fault(node(stage="lost", start_obstacles=(Obstacle(DATA, "gone"),)), REJOIN),
-    "unresolved": Fault(member(error="no name", is_unresolved=True), (Action.MEND_NETWORK,), True),
+    "unresolved": Fault(unresolved, (Action.MEND_NETWORK,), True),
     "unmounted": Fault(down(stage="lost", missing_mount="/data"), ("mount ",), True),
     "no leader": Fault(member(**NO_LEADER), (Action.LOOK,), True),
     "hangs": Fault(member(error="no answer", is_silent=True), (Action.LOOK,), True),
