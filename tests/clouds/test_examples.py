@@ -49,7 +49,7 @@ def test_mypy_accepts_the_example_and_refuses_a_mistake(cloud, tmp_path):
 @both
 def test_an_update_exports_what_clients_need_and_warns_only_of_the_release(cloud):
     run = created(cloud)
-    assert ["lets a user read all keys" in each for each in run.warnings] == [True]
+    assert not run.warnings
     assert run.exports["endpoints"] == [f"{each['address']}:2379" for each in run.members]
     assert all(each in str(run.exports["patroni"]) for each in run.exports["endpoints"])
     assert len({each["zone"] for each in run.members}) == 3
