@@ -31,6 +31,15 @@ def back_up(nodes: Lab) -> str:
     return stored[1]
 
 
+def back_up_with_scope(nodes, client):
+    """Take a backup with keys of Patroni that the cluster no longer has afterwards."""
+    client("put", "/pg/initialize", "7589012345678901234")
+    client("put", "/pg/leader", "db0")
+    backup = back_up(nodes)
+    client("del", "/pg/", "--prefix")
+    return backup
+
+
 def keys(client: EtcdctlClient) -> list[str]:
     return client("get", "/", "--prefix", "--keys-only").split()
 
@@ -137,7 +146,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
 ) -> None:
     stack = backed_up
     connect(stack)("put", "/before", "1")
-    backup = back_up(nodes)
+    backup = back_up_with_scope(nodes, connect(stack))
     connect(stack)("put", "/after", "1")
     former_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
@@ -155,6 +164,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     shell(nodes, FIRST, f"mkdir -p $(dirname {drop_in}); printf '{lines}\\n' >{drop_in}")
     shell(nodes, FIRST, "systemctl daemon-reload")
     stack.edit(etcd_restore={"from": backup, "number": 1})
+    assert "Patroni's keys in /pg/ and" in stack.preview().text
     failed = stack.up(check=False)
     assert failed.status != 0
     assert "To go on with the former data instead, delete etcd_restore" in failed.text
@@ -168,13 +178,15 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
 
     for number, line in enumerate(("restore-stop created", "restore-switch updated"), 2):
         connect(stack)("put", f"/after/{number}", "1")
+        connect(stack)("put", "/pg/initialize", f"758901234567890000{number}")
         stack.edit(etcd_restore={"from": backup, "number": number})
         last = revision(connect(stack))
         stack.kill_up_when(line)
         stack.up()
         assert revision(connect(stack)) > last
         assert last in replaced_revisions(nodes)
-        assert keys(connect(stack)) == ["/before"]
+        assert keys(connect(stack)) == ["/before", "/pg/initialize"]
+        assert connect(stack)("get", "/pg/initialize").endswith(f"0000{number}")
         connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert stack.up().changed == {}
 
@@ -249,6 +261,9 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     old = project.stack(inventory(nodes, 1, etcd_version="3.5.35", etcd_quota="16MiB"))
     old.up()
     connect(old)("put", "/before", "1")
+    scope = {"/pg/0/initialize": "7589012345678901234", "/pg/0/leader": "db0"}
+    for key, value in scope.items():
+        connect(old)("put", key, value)
     full = ""
     while not full:
         full = connect(old).run("put", "/large", "x" * 120_000).stderr
@@ -266,11 +281,11 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     new.edit(etcd_quota=advice[1])
     new.up()
 
-    assert keys(connect(new)) == ["/before", "/large"]
+    assert keys(connect(new)) == ["/before", "/large", "/pg/0/initialize"]
     connect(new)("put", "/after", "1")
     assert connect(new)("alarm", "list") == ""
     assert new.up().changed == {}
-    assert keys(connect(old)) == ["/before", "/large"]
+    assert keys(connect(old)) == ["/before", "/large", *scope]
 
 
 @pytest.mark.slow

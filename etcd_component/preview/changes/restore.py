@@ -34,8 +34,6 @@ def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterato
             source=_source(wanted, now),
             keeps=keeps,
         )
-        yield _patroni(cluster, wanted)
-        yield "other programs' locks and keys on a lease return for one TTL"
         yield from fence_warnings(previous, cluster)
         if is_formed and cluster.settings.backup:
             yield (
@@ -43,12 +41,23 @@ def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterato
                 if wanted.skip_backup
                 else "the current data is backed up before that"
             )
+        yield from _clients(cluster, wanted)
     elif number := previous.restoring:
         # The state lacks a switch that was interrupted, but the nodes know of it.
         yield (
             f"restore {number} is given up, and the members run with their former data; the nodes"
             " refuse that if one serves the restored data already"
         )
+
+
+def _clients(cluster: Cluster, wanted: Restore) -> Iterator[str]:
+    yield _patroni(cluster, wanted)
+    if wanted.scopes and any(each.lost for each in cluster.instances):
+        yield (
+            "if the remaining members were cut off while the lost ones still served, their keys"
+            " of Patroni are outdated: read `etcd-cluster help restore` first"
+        )
+    yield "other programs' locks and keys on a lease return for one TTL"
 
 
 def _patroni(cluster: Cluster, wanted: Restore) -> str:

@@ -1,6 +1,7 @@
 """What the program asks the nodes about Patroni for a restore."""
 
 import json
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -48,3 +49,7 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     text = " ".join(changes(previous, model, datetime.now(UTC)))
     assert "keys in /pg/now/, /pg/old/ and any other scope are NOT TAKEN BACK" in text
     assert "locks and keys on a lease return for one TTL" in text
+    assert "outdated" not in text
+    lost = tuple(replace(each, lost=each.seq > 1) for each in model.instances)
+    text = " ".join(changes(previous, replace(model, instances=lost), datetime.now(UTC)))
+    assert "their keys of Patroni are outdated" in text
