@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from etcd_component.shared.restore.patroni_keys import DECISIVE
+from etcd_component.etcd_api.members import Member
+from etcd_component.shared.members import sides
+from etcd_component.shared.restore.patroni_keys import DECISIVE, LASTING
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -41,7 +43,7 @@ class Current(NamedTuple):
     is_confirmed: bool
     """Whether most voters were read, so that no committed write can have been missed."""
     doubtful: tuple[str, ...]
-    """The keys that were taken out of it, because a WAL may have a newer value."""
+    """The keys that were taken out: a WAL or a side of a split brain may have a newer value."""
 
 
 def choose(readings: Sequence[Reading], expected: int, source_revision: int) -> Current | None:
@@ -49,29 +51,67 @@ def choose(readings: Sequence[Reading], expected: int, source_revision: int) -> 
 
     `expected` is the number of members that should have sent a reading.
     """
-    readable = [each for each in readings if each.voters]
+    readable = _since_last_restore([each for each in readings if each.voters])
     if not readable:
         return None
-
-    def cluster_of(reading: Reading) -> list[Reading]:
-        listed = {*reading.voters, *reading.learners}
-        return [each for each in readable if each is reading or each.member in listed]
-
-    def rank(reading: Reading) -> tuple[int, ...]:
-        # The revision of a member that missed a restore, or was restored by hand, means nothing.
-        cluster = cluster_of(reading)
-        return max(each.restored for each in cluster), len(cluster), reading.revision, reading.index
-
-    newest = max(readable, key=rank)
-    cluster = cluster_of(newest)
+    found = sides.find([*map(_account, readable)])
+    split = [[each for each in readable if each.name in side.names] for side in found]
+    # Revisions of different sides cannot be compared.
+    side = max(split, key=lambda side: (len(side), len(side[0].voters)), default=readable)
+    newest = _newest(side)
+    cluster = _listed_by(newest, side)
     is_confirmed = 2 * sum(each.member in newest.voters for each in cluster) > len(newest.voters)
     if not is_confirmed and (len(readings) < expected or newest.revision < source_revision):
         return None
     # Only etcd could tell whether such an entry was committed, and permitted.
     later = {key for each in cluster for key, at in each.unapplied.items() if at > newest.index}
     doubtful = later & {prefix + name for prefix in newest.scopes for name in DECISIVE}
+    # Patroni may have gone on with any side.
+    doubtful.update(*(_differences(newest.scopes, _newest(other).scopes) for other in split))
     scopes = {prefix: _without(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()}
     return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
+
+
+def _listed_by(reading: Reading, readings: Sequence[Reading]) -> list[Reading]:
+    listed = {*reading.voters, *reading.learners}
+    return [each for each in readings if each is reading or each.member in listed]
+
+
+def _since_last_restore(readings: Sequence[Reading]) -> list[Reading]:
+    """Without the members of a cluster that an earlier restore has replaced."""
+    last = max((each.restored for each in readings), default=0)
+    return [
+        reading
+        for reading in readings
+        if any(each.restored == last for each in _listed_by(reading, readings))
+    ]
+
+
+def _account(reading: Reading) -> sides.Account:
+    """A reading has no peer URLs, so the member IDs take their place."""
+    members = tuple(
+        Member(each, "", (str(each),), (), is_learner=each in reading.learners)
+        for each in (*reading.voters, *reading.learners)
+    )
+    return sides.Account(reading.name, str(reading.member), members=members)
+
+
+def _newest(side: Sequence[Reading]) -> Reading:
+    def rank(reading: Reading) -> tuple[int, ...]:
+        # Members differ at the same revision only if one is corrupt.
+        same = sum((each.scopes, each.logins) == (reading.scopes, reading.logins) for each in side)
+        return bool(reading.member), reading.revision, same, reading.index
+
+    return max(side, key=rank)
+
+
+def _differences(one: Scopes, other: Scopes) -> set[str]:
+    return {
+        prefix + name
+        for prefix in one.keys() & other.keys()
+        for name in LASTING
+        if one[prefix].get(name) != other[prefix].get(name)
+    }
 
 
 def _without(doubtful: set[str], prefix: str, keys: Mapping[str, str]) -> dict[str, str]:

@@ -10,7 +10,7 @@ from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.restore import alarms, current, kept, logins, root
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, say, warn
+from etcd_component.shared.io.output import Refusal, doing, say, warn
 from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.restore.login import Login
 
@@ -42,10 +42,21 @@ def keep_current(
     with root.session(instance, scratch, Credentials(run.stdin), run.waits) as session:
         alarms.disarm(session, instance.name)
         write(session, changes)
-        if chosen:
-            logins.admit(session, (Login(**each) for each in chosen.reading.logins))
+        for login in chosen.reading.logins if chosen else ():
+            _keep_login(session, instance.name, Login(**login))
     files.synchronize_tree(scratch)
     _report(instance.name, changes, chosen)
+
+
+def _keep_login(session: Session, name: str, login: Login) -> None:
+    """The login may come from damaged data, which must not prevent its own replacement."""
+    try:
+        logins.admit(session, [login])
+    except Refusal:
+        warn(
+            f"{name}: etcd refuses the current password or roles of the user {login.name}, so they"
+            " may be those of the restored data. If Patroni logs in as that user, check its log"
+        )
 
 
 def write(session: Session, changes: Sequence[Change]) -> None:
@@ -96,6 +107,7 @@ def _report(name: str, changes: Sequence[Change], chosen: Current | None) -> Non
         )
     if chosen.doubtful:
         warn(
-            f"{name}: the members stopped in the middle of a write to {', '.join(chosen.doubtful)},"
-            " so Patroni's leader writes that again. Check `patronictl show-config`"
+            f"{name}: the last value of {', '.join(chosen.doubtful)} is in doubt after an"
+            " interrupted write or a split brain, so it is left for Patroni's leader to write"
+            " again. Check `patronictl show-config`"
         )

@@ -23,10 +23,11 @@ if TYPE_CHECKING:
 
 DECISIVE = ("config", "sync", "initialize")
 """These do harm if they lack even the last write."""
-_LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
+LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
+"""These keep their current values."""
 _STEERING = ("leader", "failover")
 """Never written, because either would decide an election."""
-_NAMES = (*_LASTING, *_STEERING)
+_NAMES = (*LASTING, *_STEERING)
 _ENDINGS = tuple(f"/{name}".encode() for name in _NAMES)
 _MEMBERS = "members/"
 _FIELDS = {
@@ -35,7 +36,7 @@ _FIELDS = {
     "sync": {"sync_standby"},
 }
 _PATTERNS = {
-    "initialize": r"(\d{10,20})?",
+    "initialize": "",
     "optime/leader": r"\d+",
     "history": r'\[\[\d+, ?\d+, ?".*',
     "failsafe": r'\{.*/patroni"\}',
@@ -99,7 +100,7 @@ def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str] | N
         # A server with another system ID would exit, and without the key an empty server would
         # create a new database. An empty value causes neither, and the leader fills it in.
         current = {"initialize": ""} if "initialize" in past else {}
-    lasting = {name: value for name, value in current.items() if name in _LASTING}
+    lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(_MEMBERS)}
     ttl = str(json_object(current.get("config", "")).get("ttl"))
     return Change(

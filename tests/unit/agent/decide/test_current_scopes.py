@@ -1,5 +1,7 @@
 """Whose keys of Patroni outlast a restore."""
 
+from dataclasses import replace
+
 import pytest
 
 from etcd_component.agent.decide.current_scopes import Reading, choose
@@ -46,3 +48,33 @@ def test_a_decisive_key_is_left_out_if_only_a_wal_has_its_last_write():
     chosen = choose([member(1), member(2, 9, unapplied=later)], 2, 1)
     assert chosen.reading.scopes == {"/pg/": {"sync": "s", "status": "t", "initialize": ""}}
     assert chosen.doubtful == ("/pg/config", "/pg/initialize")
+
+
+def with_keys(reading, **keys):
+    return replace(reading, scopes={"/pg/": KEYS | keys})
+
+
+@pytest.mark.parametrize("others", [[member(2)], [member(2), member(3)]])
+@pytest.mark.parametrize("revision", [5, 99])
+def test_keys_on_which_the_sides_of_a_split_brain_differ_are_left_out(others, revision):
+    """Patroni may have gone on with either side, as after `force-new-cluster`."""
+    forced = with_keys(member(1, revision, [1]), config="paused", sync="another")
+    chosen = choose([forced, *others], 1 + len(others), 1)
+    assert chosen.reading.scopes == {"/pg/": {"status": "t", "initialize": "i"}}
+    assert chosen.doubtful == ("/pg/config", "/pg/sync")
+
+
+def test_a_side_without_the_scope_contradicts_nothing():
+    empty = replace(member(9, 1, [9]), scopes={})
+    assert choose([empty, member(2), member(3)], 3, 1).reading.scopes == {"/pg/": KEYS}
+
+
+def test_a_removed_member_is_not_chosen_for_its_longer_member_list():
+    removed = with_keys(member(1, 5), config="old")
+    chosen = choose([removed, member(2, voters=[2, 3]), member(3, voters=[2, 3])], 3, 1)
+    assert chosen.reading.scopes == {"/pg/": KEYS}
+
+
+def test_a_corrupt_member_is_outvoted_by_those_at_the_same_revision():
+    corrupt = replace(with_keys(member(1), initialize="damaged"), index=11)
+    assert choose([corrupt, member(2), member(3)], 3, 1).reading.scopes == {"/pg/": KEYS}

@@ -11,7 +11,7 @@ import pytest
 
 from etcd_component.agent.decide.current_scopes import Reading
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.restore import current, root, steps
+from etcd_component.agent.restore import current, logins, root, steps
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
@@ -70,7 +70,7 @@ def edits(joined, database, monkeypatch):
     databases.write_member(
         joined.data / "member",
         keys=scope("own"),
-        members=[{"id": 1, "name": "etcd-1", "peerURLs": ["a"]}],
+        members=[{"id": n, "name": f"etcd-{n}", "peerURLs": ["a"]} for n in (1, 2)],
     )
     session = MagicMock()
     monkeypatch.setattr(root, "session", lambda *_: contextlib.nullcontext(session))
@@ -85,7 +85,7 @@ def written_config(edits):
 
 
 def test_the_newer_keys_of_another_member_are_written_and_not_printed(joined, edits, capsys):
-    newer = Reading("etcd-2", 1, [1], revision=8, scopes={"/pg/": {"config": "secret"}})
+    newer = Reading("etcd-2", 2, [1, 2], revision=8, scopes={"/pg/": {"config": "secret"}})
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     assert (joined.data / "restore-1/readings.json").stat().st_mode & 0o777 == 0o600
     joined.run(SWITCH)
@@ -116,3 +116,16 @@ def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits
         joined.run(SWITCH)
     assert (database.read_bytes(), etcd.changes) == (former, ["stop"])
     assert not etcd.state.is_switching_to_restore(1)
+
+
+def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
+    joined, etcd, edits, monkeypatch, capsys
+):
+    users = [{"name": name, "secret": {}, "roles": {}} for name in ("damaged", "sound")]
+    newer = Reading("etcd-2", 2, [1, 2], revision=8, logins=users)
+    joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
+    admit = MagicMock(side_effect=[Refusal("etcd refuses auth/role/grant"), None])
+    monkeypatch.setattr(logins, "admit", admit)
+    joined.run(SWITCH)
+    assert (etcd.state.restore_done, admit.call_count) == (1, 2)
+    assert "the user damaged" in capsys.readouterr().out

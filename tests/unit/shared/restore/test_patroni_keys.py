@@ -40,6 +40,7 @@ def test_the_remains_of_a_scope_prove_it(names):
     [
         {"initialize": "true", "config": '{"pause": true}'},
         {"initialize": "1798000000000000000", "config": '{"ttl": 5}'},
+        {"initialize": "1798000000", "config": '{"retry_timeout": 5}'},
         {"members/a": '{"api_url": "http://a", "conn_url": "mysql://a", "state": "up"}'},
         {"members/a": "[" * 5000, "status": "\udcff"},
     ],
