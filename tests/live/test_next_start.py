@@ -28,6 +28,10 @@ def fix_after_a_refused_edit(nodes, stack, connect):
 
 def test_only_member_is_backed_up_restored_and_destroyed(nodes, project, connect):
     stack = project.running(inventory(nodes, 1, etcd_backup=True))
+    # A repair runs `join` again, which must not take the data for lost.
+    config = stack.config
+    config["inventory"]["etcd"]["hosts"][nodes.address(0)]["etcd_repair"] = 1
+    stack.write(config)
     assert "etcd_restore" in fix_after_a_refused_edit(nodes, stack, connect)
     stack.edit(etcd_restore={"from": "latest", "number": 1})
     stack.up()

@@ -15,7 +15,7 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
-from etcd_component.agent.member import attempt, data_owner, split_brain
+from etcd_component.agent.member import attempt, data_owner, next_start, split_brain
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
@@ -134,7 +134,8 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         cluster=instance.cluster,
         data=str(instance.data),
         peer_url=instance.peer_url,
-        holds_member=instance.holds_member,
+        # A process that serves still has the data whose files were deleted.
+        holds_member=instance.holds_member or bool(next_start.in_data(instance)),
         has_membership=state.has_membership,
         has_joined=state.has_joined,
         has_left=state.has_left,

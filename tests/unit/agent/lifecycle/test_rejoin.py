@@ -287,3 +287,11 @@ def test_a_member_that_could_not_start_again_rejoins_on_request(etcd, doomed, ha
 def test_a_member_that_serves_rejoins_only_in_its_turn(etcd, doomed, trouble, value, message):
     setattr(etcd, trouble, value)
     etcd.refuses("join", message, rejoin=1)
+
+
+@pytest.mark.parametrize("repair", [0, 1])
+def test_a_member_that_serves_without_its_wal_has_not_lost_its_data(etcd, doomed, capsys, repair):
+    (etcd.data / "member/wal").rename(etcd.data / "gone")
+    etcd.run("join", repair=repair)
+    assert etcd.changes == []
+    assert "etcd-1: runs" in capsys.readouterr().out
