@@ -1,6 +1,6 @@
 """Finds the machines that answer, but on which no step of an update could run."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from etcd_component.inventory import Configuration
 from etcd_component.model.errors import Diagnostics
@@ -57,16 +57,27 @@ def _may_boot(machine: machines.Machine, failed: Failure) -> bool:
         return True
 
 
-def _essential(configuration: Configuration, previous: StackRecord) -> Collection[str]:
-    """All machines, unless the update cures a cluster: then only those that it cures."""
-    cured, has_cure = set[str](), False
+def is_cure(configuration: Configuration, previous: StackRecord) -> bool:
+    """Whether the update cures a cluster, which must not wait for the login to another machine."""
     for cluster in configuration.clusters:
         record = previous.cluster(cluster.name)
         operations = {each.operation for each in requests.asked(record, cluster)}
-        has_cure |= bool(_CURES & (operations | record.under_way))
-        cured |= {
-            each.name
-            for each in cluster.present
-            if Operation.RESTORE in operations or record.repairs(each) or record.rejoins(each)
-        }
-    return cured if cured or has_cure else configuration.nodes
+        if _CURES & (operations | record.under_way):
+            return True
+    return any(_cured(configuration, previous))
+
+
+def _cured(configuration: Configuration, previous: StackRecord) -> Iterator[str]:
+    for cluster in configuration.clusters:
+        record = previous.cluster(cluster.name)
+        operations = {each.operation for each in requests.asked(record, cluster)}
+        for each in cluster.present:
+            if Operation.RESTORE in operations or record.repairs(each) or record.rejoins(each):
+                yield each.name
+
+
+def _essential(configuration: Configuration, previous: StackRecord) -> Collection[str]:
+    """All machines, unless the update cures a cluster: then only those that it cures."""
+    if is_cure(configuration, previous):
+        return {*_cured(configuration, previous)}
+    return configuration.nodes

@@ -70,14 +70,12 @@ async def check_logins(configuration: Configuration, run: Run, words: Callable[[
         for name, node in configuration.nodes.items()
         if await _any_runs(run.will_run.get(node.login, ()))
     ]
-    line = run.invoked.line
-    needs_all = line.is_whole_update and not line.is_on("continue-on-error")
     found = await asyncio.to_thread(
         refused_logins.check,
         configuration,
         run.previous,
         names,
-        may_refuse=needs_all and not run.has_prerequisites,
+        may_refuse=needs_all(run) and not run.has_prerequisites,
     )
     for warning in found.warnings:
         display.warn(words(warning))
@@ -87,6 +85,12 @@ async def check_logins(configuration: Configuration, run: Run, words: Callable[[
             f"{each.location}: " + each.problem + ". Fix: " + each.fix for each in found.errors
         )
         raise display.run_error(words(join("\n", errors)))
+
+
+def needs_all(run: Run) -> bool:
+    """Whether the update runs all its steps, and ends at the first one that fails."""
+    line = run.invoked.line
+    return line.is_whole_update and not line.is_on("continue-on-error")
 
 
 async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:

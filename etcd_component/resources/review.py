@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import occupants, outdated_logins, refused_updates
+from etcd_component.observe import occupants, outdated_logins, refused_logins, refused_updates
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan import (
     absent,
@@ -201,7 +201,13 @@ class UpdateReview:
         today = [node.login for node in self.configuration.nodes.values()]
         own = None if self._whole_stack else {each.name for each in self.configuration.clusters}
         check = partial(outdated_logins.refusal, self._previous, {*self._run.commands}, today, own)
-        if refusal := await asyncio.to_thread(check):
+        if not (refusal := await asyncio.to_thread(check)):
+            return
+        # The update fails only after its other steps, but a failed preview would prevent those too.
+        is_cure = refused_logins.is_cure(self.configuration, self._previous)
+        if pulumi.runtime.is_dry_run() and (is_cure or not machines.needs_all(self._run)):
+            self._warn(refusal)
+        else:
             sdk.show_errors_once()
             raise display.run_error(self._words(refusal))
 

@@ -1,11 +1,15 @@
 """Which failed logins stop a preview or a deletion, and which only cause a warning."""
 
+import asyncio
 from dataclasses import replace
+from unittest.mock import Mock
 
+import pulumi
 import pytest
 
 from etcd_component.inventory import Configuration
 from etcd_component.observe import logins, outdated_logins, refused_logins
+from etcd_component.resources import review
 from etcd_component.ssh import client
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import StackRecord
@@ -72,3 +76,32 @@ def test_a_deletion_gets_the_fix_for_sudo_unless_another_login_works(monkeypatch
     assert logins.problem(login) in outdated_logins.refusal(before, (), [login], None)
     root = replace(login, user="root", sudo=False)
     assert "`etcd-cluster relogin`" in outdated_logins.refusal(before, (), [root], None)
+
+
+@pytest.mark.parametrize(
+    ("model", "is_preview", "is_whole", "only_warns"),
+    [
+        (edited(2, rejoin=1), True, True, True),
+        (cluster(3, quota_bytes=2**34), True, True, True),
+        (cluster(3), True, False, True),
+        (cluster(3), True, True, False),
+        (edited(2, rejoin=1), False, True, False),
+    ],
+)
+def test_a_deletion_that_would_fail_lets_a_cure_run_first(
+    monkeypatch, previous, model, is_preview, is_whole, only_warns
+):
+    line = Mock(is_whole_update=is_whole, is_on=lambda _: False)
+    run = Mock(previous=previous, commands=(), invoked=Mock(line=line))
+    monkeypatch.setattr(review.run, "current", lambda: run)
+    monkeypatch.setattr(review.sdk, "show_errors_once", Mock())
+    monkeypatch.setattr(review.display, "warn", warn := Mock())
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
+    monkeypatch.setattr(outdated_logins, "refusal", lambda *_: "nothing is deleted")
+    check = review.UpdateReview(Configuration((model,), ()))._refuse_outdated_logins(None)
+    if only_warns:
+        asyncio.run(check)
+        warn.assert_called_once_with("nothing is deleted")
+    else:
+        with pytest.raises(pulumi.RunError, match="nothing is deleted"):
+            asyncio.run(check)
