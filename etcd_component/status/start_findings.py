@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual, Remedy, by_hand
 from etcd_component.etcd_api.quorum import may_remove
+from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.shared.members import next_start
 from etcd_component.shared.members.next_start import Obstacle, described
 from etcd_component.shared.protocol.facts import Facts
@@ -46,9 +47,10 @@ def _for_data(
         return by_hand(Action.REFER, words)
     if not row.observed.is_voter:
         return rejoin_finding(CANNOT_RESTART, "", row, rows).remedy
+    defrag_restarts = len(voters) > 1 and defragments_unsafely(row.observed.version)
     if may_remove(len(voters), len(voters) - 1):
         cure = rejoin_finding(CANNOT_RESTART, "", row, rows).remedy
-    elif all(each.kind == next_start.DATABASE for each in obstacles):
+    elif not defrag_restarts and all(each.kind == next_start.DATABASE for each in obstacles):
         cure = Remedy("run {defrag}, which writes that file again", defrag=DEFRAG)
     else:
         cure = _RESTORE

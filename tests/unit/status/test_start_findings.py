@@ -8,7 +8,13 @@ from etcd_component.status import desired, fix
 from etcd_component.status.analysis import analyze
 from tests.unit.preview.test_gates import RESTARTED, observation, predict, previous, state
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import exported, healthy, plain_certificates, with_facts
+from tests.unit.status.test_status import (
+    exported,
+    healthy,
+    plain_certificates,
+    with_facts,
+    with_status,
+)
 
 __all__ = ["observation", "plain_certificates", "predict", "previous", "state"]
 
@@ -46,3 +52,13 @@ def test_preview_predicts_the_refusal_that_no_update_cures(observation, predict)
     assert predict(lacking(observation, INSTALLATION), RESTARTED) == []
     (reason,) = predict(lacking(observation, DATA), RESTARTED)
     assert "etcd-1 is not restarted: etcd runs, but could not start again" in reason
+
+
+@pytest.mark.parametrize(
+    ("size", "version", "is_advised"), [(2, "3.6.4", False), (2, "3.6.5", True), (1, "3.6.4", True)]
+)
+def test_no_defragmentation_is_advised_that_needs_a_restart(size, version, is_advised):
+    seen = healthy(desired.read(exported(cluster(size)), "test")[0])
+    report = analyze(lacking(with_status(seen, 1, version=version), DATABASE))
+    (finding,) = (each for each in report.findings if each.key == "cannot-restart")
+    assert (DEFRAG in finding.steps) == is_advised
