@@ -88,7 +88,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     instance = as_it_runs(instance, state, client)
     if reason := split_brain.objection_to_backup(instance):
         # The update goes on, because it may be the rejoin that ends the split.
-        say(f"{instance.name}: no backup now; " + reason)
+        warn(f"{instance.name}: takes no backup before this update: " + reason)
         return
     if run.options.local:
         is_stored, errors = _take_local(run, instance, before_edit=True)
