@@ -4,6 +4,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Command, Edit, Manual, Remedy, Step
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
 from etcd_component.shared.machine.service import ALONE
@@ -64,6 +66,8 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     rows = [row for row in report.rows if row.declared]
     kept = [row for row in rows if row.name in side.names]
     dropped = [row for row in rows if row.name not in side.names]
+    if silent := [row.name for row in dropped if _may_be_gone(row)]:
+        yield _if_gone(silent, side, rows)
     for row in dropped:
         is_off = row.facts and row.facts.unit == "inactive" and not row.facts.is_enabled
         if sides.side_of(row.name, report.sides) and not is_off:
@@ -81,6 +85,26 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
         newest = max(voters or kept, key=lambda row: row.observed.revision)
         yield Edit("etcd_restore", {"from": newest.name, "number": report.cluster.restored + 1})
     yield UP
+
+
+def _may_be_gone(row: Row) -> bool:
+    return bool(row.observed.error) and not (row.facts or row.ssh_failure or row.observed.reached)
+
+
+def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
+    """Only a restore removes most of the voters, and a member that serves cannot be its source."""
+    words = Text(
+        "if the machine of {names} is gone for good, set {etcd_lost:true} on its {host}, and skip"
+        " the steps for it below",
+        names=" or ".join(silent),
+    )
+    voters = {row.name for row in rows if row.declared and not row.declared.learner}
+    if serves(side, rows) and not may_remove(len(voters), len(voters - {*silent})):
+        words += Text(
+            ". If half of the voters or more are gone, also take a backup now, and name it in"
+            " {etcd_restore} (see `etcd-cluster help restore`)"
+        )
+    return Manual(Action.DECIDE, words)
 
 
 def _corrections(kept: Sequence[Row]) -> Iterator[Step]:

@@ -119,3 +119,26 @@ def test_a_side_without_a_quorum_is_kept(nodes, backed_up, connect, etcdctl):
 
     stack.up()
     assert_one_cluster(stack, client, "etcd-3")
+
+
+@pytest.mark.slow
+def test_a_forced_member_is_kept_when_the_others_are_gone(nodes, backed_up, connect, etcdctl):
+    stack, client = backed_up, connect(backed_up)
+    config = stack.config
+    for index in (1, 2):
+        nodes.kill(FIRST + index)
+        config["inventory"]["etcd"]["hosts"][nodes.address(index)]["etcd_lost"] = True
+    shell(nodes, FIRST, FORCE_NEW_CLUSTER)
+    write_at(nodes, client, 1)
+    first, *steps = sides(stack)["etcd-1"]
+    assert "take a backup now" in str(first)
+
+    stack.action("backup")
+    stack.write(config)
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    own = [step for step in steps if step["instance"] == "etcd-1"]
+    prepare(nodes, stack, [*own, steps[-1]], etcdctl)
+    stack.up()
+
+    assert connect(stack)("get", "side", "--print-value-only") == "etcd-1"
+    assert "SPLIT BRAIN" not in stack.status().text

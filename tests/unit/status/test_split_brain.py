@@ -116,3 +116,15 @@ def test_the_preview_predicts_refusals_and_losses(forced, changes, is_refused, l
     text = "\n".join(warnings(analyze(forced), PlannedChanges("3.6.14", **changes)))
     assert "the cluster is split into (etcd-1) and (etcd-2, etcd-3)" in text
     assert ("would refuse" in text, "gives up" in text) == (is_refused, loses)
+
+
+def test_a_side_can_be_kept_although_the_other_machines_are_gone(well, forced):
+    seen = stopped(forced, dict.fromkeys((2, 3), ()))
+    for seq in (2, 3):
+        seen = with_status(seen, seq, error="timed out", reached=False)
+    gone = replace(seen, facts=seen.facts | dict.fromkeys(SIDES[1], "timed out"))
+    text = formats.as_text([analyze(gone)], width=1000, colour=False)
+    first = text.partition("To keep etcd-1:")[2].partition(" 2. ")[0]
+    assert "etcd_lost: true" in first
+    assert "take a backup now, and name it in etcd_restore" in first
+    assert "etcd_lost" not in formats.as_text([analyze(seen)], width=1000, colour=False)
