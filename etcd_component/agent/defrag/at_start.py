@@ -42,8 +42,8 @@ def without_threshold(configuration: str) -> str:
 
 
 def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
-    """Whether a restart would take no step of an unfinished update, move or adoption."""
-    is_changing = _ruling(state).is_refused
+    """Whether a restart would apply no edit by hand, and no step of an unfinished operation."""
+    is_changing = _ruling(state).is_refused or not config_file.is_composed(paths, state)
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
 

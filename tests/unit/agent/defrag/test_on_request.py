@@ -172,6 +172,13 @@ def test_a_learner_is_not_restarted_under_its_former_unit(etcd):
     assert etcd.changes == []
 
 
+def test_no_restart_is_preferred_with_a_configuration_that_was_edited_by_hand(etcd):
+    markers.note_start(etcd.paths, at_start.start.start_inputs(etcd.paths))
+    assert at_start.changes_nothing_else(etcd.paths, etcd.state)
+    etcd.paths.configuration.write_text(etcd.paths.configuration.read_text() + "]")
+    assert not at_start.changes_nothing_else(etcd.paths, etcd.state)
+
+
 def test_a_member_that_has_not_announced_itself_is_refused(etcd):
     etcd.members[1] = listed(1, started=False)
     etcd.refuses("defrag", "not a running member")
