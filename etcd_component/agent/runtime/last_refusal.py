@@ -9,6 +9,8 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, rendered
@@ -32,9 +34,10 @@ def reason(paths: Paths) -> str:
 @contextlib.contextmanager
 def recording(run: Run) -> Iterator[None]:
     """Run a command. A step of an update drops an outdated refusal, and records its own."""
-    is_step = run.has_result and run.command.limit and not getattr(run.options, "remove", False)
-    # A machine whose first claim is refused must stay as it was.
-    if not (is_step and run.paths.claim.exists()):
+    removes = isinstance(run.options, RemovableOptions) and run.options.remove
+    is_step = run.has_result and run.command.limit and not removes
+    # A machine that this stack has not claimed must stay as it was.
+    if not (is_step and claim_file.held(run.paths).owner == run.options.owner):
         yield
         return
     file = run.paths.last_refusal

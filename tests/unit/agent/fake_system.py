@@ -78,7 +78,9 @@ class System:
         before = self.contents()
         with pytest.raises(Refusal, match=message):
             self.run(line, stdin)
-        assert self.contents() == before
+        # The message itself is kept in /run for the status.
+        message_file = {self.paths.last_refusal: None}
+        assert self.contents() | message_file == before | message_file
 
     def changes_nothing(self, line, stdin=ROOT):
         """Assert that a command succeeds, and changes no file and no unit."""

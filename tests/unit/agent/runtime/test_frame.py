@@ -139,6 +139,12 @@ def test_any_step_of_a_later_update_drops_the_refusal(step, machine):
     assert step("etcd-node tls --owner ours") == ""
 
 
+def test_another_stack_neither_records_nor_drops_a_refusal(step):
+    assert step("etcd-node claim --owner theirs", Refusal("not yours")) == ""
+    assert step("etcd-node claim --owner ours", Refusal("too low")) == "too low"
+    assert step("etcd-node claim --owner theirs", Refusal("not yours")) == "too low"
+
+
 def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
     assert step(ROLLOUT, Symptom("etcd-2 is down")) == ""
     assert step("etcd-node preflight", Refusal("no")) == ""
