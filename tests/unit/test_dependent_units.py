@@ -69,7 +69,7 @@ def test_the_preflight_refuses_only_a_new_member_in_conflict(machine, listing, h
 
 def test_the_facts_include_dependents_of_the_former_unit(machine, monkeypatch):
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "")
-    monkeypatch.setattr(facts, "_members", lambda _: [])
+    monkeypatch.setattr(facts, "_members", lambda *_: {})
     machine.configure()
     markers.note_adoption(machine.paths, Adoption("ab", FINISHED, unit="old.service"))
     machine.add_patroni("RequiredBy")

@@ -173,7 +173,7 @@ def test_nothing_prints_past_the_filter(having):
     }
     assert having(r"(?<!def )\bverbatim\(") == {
         f"cli/{name}.py"
-        for name in ("completion", "etcdctl", "help", "inspect", "outputs", "status")
+        for name in ("checksums", "completion", "etcdctl", "help", "inspect", "outputs", "status")
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
         "resources/display.py",

@@ -41,7 +41,7 @@ _AGAIN = Remedy(
     up=UP,
     repair=Edit("etcd_repair", Change.RAISE),
 )
-_GZIP_MAGIC = b"\x1f\x8b"
+_GZIP_MAGIC = bytes.fromhex("1f8b")
 _PIECE = 1 << 20
 _INSTALLATION = 150 << 20
 """Bytes of an archive and of its programs."""

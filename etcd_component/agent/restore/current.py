@@ -79,7 +79,7 @@ def _of_data(instance: Instance, state: NodeState, member: Path) -> Reading:
     file = kept.database(member)
     database, scopes = database_file.read(file), patroni_keys.scopes(patroni_keys.read(file))
     listed = parse_members([*map(json_object, database_file.values(file, b"members"))])
-    own = (each.id for each in listed if each.name == instance.name or instance.own_among([each]))
+    own = (each.id for each in listed if each.name == instance.name or instance.own_among((each,)))
     later = unapplied.written_keys(member, database.index)
     return Reading(
         instance.name,

@@ -175,9 +175,9 @@ def test_events_are_read_to_the_end_after_our_output_was_closed():
     assert not [*lines]
 
 
-def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(monkeypatch, capsys):
-    monkeypatch.setattr(backups, "_with_backups", lambda *_: [SimpleNamespace(name="etcd")])
-    monkeypatch.setattr(backups, "_on_a_voter", lambda *_: "\n".join(AGENT))
+def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(cluster, monkeypatch, capsys):
+    monkeypatch.setattr(backups, "_with_backups", lambda *_: [cluster(etcd_backup=True)])
+    monkeypatch.setattr(backups.nodes, "run_agent", lambda *_: "\n".join(AGENT))
     backups.take("prod", None)
     assert capsys.readouterr() == ("etcd-1: stored\n", "")
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)

@@ -22,7 +22,7 @@ def warnings(model, before=None, others=()):
 @pytest.mark.parametrize("parameter", ["etcd_zone", "etcd_leader_zone"])
 @pytest.mark.parametrize(
     ("value", "advice"),
-    [(2**53, "in quotes"), (False, "in quotes"), ("a b", "63"), ("a" * 64, "63")],
+    [(2**53, "in quotes"), (False, "not a switch"), ("a b", "63"), ("a" * 64, "63")],
 )
 def test_a_name_that_is_no_plain_word_is_refused(cluster, parameter, value, advice):
     with pytest.raises(InvalidInventory, match=f"(?s){parameter}.*{advice}"):
