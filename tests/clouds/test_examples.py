@@ -47,7 +47,7 @@ def test_mypy_accepts_the_example_and_refuses_a_mistake(cloud, tmp_path):
 
 
 @both
-def test_an_update_exports_what_clients_need_and_warns_only_of_the_release(cloud):
+def test_an_update_exports_what_clients_need_and_warns_of_nothing(cloud):
     run = created(cloud)
     assert not run.warnings
     assert run.exports["endpoints"] == [f"{each['address']}:2379" for each in run.members]
