@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site pictures add-release
+	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -127,7 +127,7 @@ docs: ## write what is generated from the declared parameters: reference, exampl
 site: ## build the manual as a site with navigation and search, in build/site; fails on a broken link
 	@dev/site/build
 
-add-release: ## add a release of etcd to the project's checksums: FROM= path or URL of its SHA256SUMS file
+checksums: ## add a release of etcd to the project's checksums: FROM= path or URL of its SHA256SUMS file
 	@scripts/python
 	@.venv/bin/python -m dev.checksums '$(FROM)'
 

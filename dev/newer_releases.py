@@ -29,7 +29,7 @@ def missing(released: Collection[str]) -> Iterator[str]:
         elif known and older(known, version):
             yield (
                 f"etcd {version} is released, and the table ends at {known}. Read its changelog,"
-                f" and run: make add-release FROM={releases.checksums_url(version)}"
+                f" and run: make checksums FROM={releases.checksums_url(version)}"
             )
 
 

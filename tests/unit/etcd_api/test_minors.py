@@ -87,7 +87,7 @@ def test_it_knows_each_key_that_is_rendered(minor):
 @each_minor
 def test_it_has_checksums(minor):
     url = releases.checksums_url(minor.tested_release)
-    assert releases.newest(minor.name), f"run: make add-release FROM={url}"
+    assert releases.newest(minor.name), f"run: make checksums FROM={url}"
 
 
 @each_minor
