@@ -65,7 +65,7 @@ class Bucket:
     def tried(self, key: str, **settings: Any) -> trial.Result:
         """The result of the trial of `pulumi up`."""
         target = {"kind": "s3", **self.server.target(self.name, key, prefix="etcd/", **settings)}
-        return trial._try(target, secrets.token_hex(4), "", self.work)
+        return trial._try(target, "etcd", secrets.token_hex(4), "", self.work)
 
     def snapshots_with_data(self) -> int:
         """Includes the versions behind delete markers."""

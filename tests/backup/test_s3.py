@@ -257,7 +257,11 @@ def test_errors_name_the_setting_to_correct(
 ) -> None:
     store = opened(s3_server, **{"bucket": bucket, **settings})
     (tmp_path / "source").touch()
-    for use in (store.files, lambda: store.put("one", tmp_path / "source"), store.clean_up):
+    for use in (
+        store.files,
+        lambda: store.put("one", tmp_path / "source"),
+        lambda: store.clean_up(bool),
+    ):
         with pytest.raises(StoreError, match=re.escape(message)) as raised:
             use()
         assert SECRET_KEY not in str(raised.value)

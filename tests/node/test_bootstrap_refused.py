@@ -49,7 +49,9 @@ def test_instance_cannot_bootstrap_before_its_join_or_after_a_killed_one(cluster
     assert "etcd-1 has not joined cluster etcd; etcd was not started" in refused.stderr
     assert not single.has_process(1)
 
-    single.send_program(1, program(killed_at("process.run", r"systemctl.*start.*etcd\.service")))
+    single.send_program(
+        1, program(killed_at("process.run", r"systemctl.*\bstart\b.*etcd\.service"))
+    )
     assert single.join(1, founders=[1], check=False).returncode != 0
     single.send_program(1)
     assert membership_lines(single, 1)[0] == "initial-cluster-state: new"

@@ -6,7 +6,6 @@ import json
 import os
 import random
 import re
-import shlex
 import subprocess
 import sys
 from collections.abc import Iterable, Mapping
@@ -297,10 +296,10 @@ def test_the_advice_for_an_ini_inventory_works(tmp_path: Path) -> None:
     )
     with pytest.raises(InvalidInventory) as invalid:
         load(file)
-    program, *arguments = shlex.split(invalid.value.errors[0].fix.removeprefix("convert it: "))
+    path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     converted = subprocess.run(
-        [Path(sys.executable).with_name(program), *arguments],
-        env={"PATH": os.environ["PATH"], "HOME": str(tmp_path), "LC_ALL": "C.UTF-8"},
+        ["sh", "-c", invalid.value.errors[0].fix.partition(": ")[2]],
+        env={"PATH": path, "HOME": str(tmp_path), "LC_ALL": "C.UTF-8"},
         stdin=subprocess.DEVNULL,
         capture_output=True,
         check=True,
