@@ -7,6 +7,7 @@ import json
 
 import pytest
 
+from dev.clients.patroni import NUMBERS, PATRONI
 from dev.clients.rows import writing_rows
 from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
@@ -101,6 +102,42 @@ def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
 
 
 @pytest.mark.slow
+def test_a_former_primary_that_lags_is_not_promoted_with_patronis_defaults(
+    pair, nodes, stack, connect
+):
+    """No pause, failsafe mode or tag protects the primary, and the replica cannot ask it."""
+    client, (leader, former) = connect(stack), leader_and_replica(pair)
+
+    def on(name, script):
+        return shell(nodes, nodes.naming.number(name), script)
+
+    def sql(statement):
+        return on(leader, f'psql -U postgres -qAtc "{statement}"')
+
+    configure(pair, "synchronous_mode=false")
+    pair.wait_until(lambda: not sql("show synchronous_standby_names"), "asynchronous commits")
+    with writing_rows(pair) as rows:
+        nodes.cut(former, leader)
+        sql("create table missed as select generate_series(1, 50000)")
+        position = int(sql("select pg_current_wal_flush_lsn() - '0/0'"))
+        pair.wait_until(
+            lambda: json.loads(value(client, "/pg/main/status"))["optime"] >= position, "position"
+        )
+        stack.edit(etcd_restore={"from": "latest", "number": 1})
+        stack.up()
+        assert_locked_by(pair, client, leader)
+        nodes.heal(former)
+        pair.assert_replicating(leader)
+
+    assert {*rows.values()} == {leader}
+    assert sql("select count(*) from missed") == "50000"
+    # The switchover before the restore has promoted the leader.
+    journal = "journalctl -q -o cat -u patroni"
+    assert [name for name in (leader, former) if "promoted self" in on(name, journal)] == [leader]
+    assert value(client, "/app/leader") == "old"
+
+
+@pytest.mark.slow
 def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoing(
     pair, stack, connect
 ):
@@ -137,7 +174,7 @@ def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoin
 def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
     pair, nodes, stack, connect, tmp_path
 ):
-    """Afterwards, the commands of the manual read the old configuration."""
+    """Afterwards, the commands of the manual bring back the old configuration."""
     configure(pair, "maximum_lag_on_failover=7000000")
     with writing_rows(pair):
         nodes.kill(FIRST)
@@ -158,6 +195,10 @@ def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
     script = f"cd /tmp; export ETCDCTL_PASSWORD=$(cat){recipe}cat config.json"
     old = json.loads(shell(nodes, FIRST + 2, script, stdin=password).splitlines()[-1])
     assert (old["loop_wait"], old.get("maximum_lag_on_failover")) == (2, None)
+    command = page.partition("on purpose")[2].partition("Then run `")[2].partition("`")[0]
+    script = f"cd /tmp; cat >config.json; echo y | PATRONICTL_CONFIG_FILE={PATRONI} {command}"
+    shell(nodes, NUMBERS[0], script, stdin=json.dumps(old))
+    assert json.loads(value(connect(stack), "/pg/main/config")) == old
 
 
 @pytest.mark.slow
