@@ -134,10 +134,12 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
     today, past = (restore(programs, former[0], tmp_path / name, FIRST) for name in "ab")
     keys = {"initialize": "7589012345678901234", "config": "\udcff" * 9000}
     login = {"name": "pg", "password": "new"}
+    admin = {"name": "admin", "password": "new"}
     roles = {"pg": [Permission("readwrite", "/pg/", "/pg0").as_json()]}
     leader = {"key": base64.b64encode(b"/pg/leader").decode()}
     with serving(programs, today.parent) as call:
         logins.admit(Root(call), [Login("pg", login, roles), Login("other", {"password": "x"}, {})])
+        logins.admit(Root(call), [Login("admin", admin, {"root": []})])
         for values in ({"config": "old", "sync": "deleted"}, keys):
             change = patroni_keys.Change("/pg/", (*{"sync"} - {*values},), values, {}, 30)
             patroni.write(Root(call), [change])
@@ -153,9 +155,12 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
     with serving(programs, past.parent) as call:
         old = Root(call).call("kv/put", leader)["header"]["revision"]
         patroni.write(Root(call), patroni_keys.changes({"/pg/leader": ""}, current))
-        (carried,) = logins.of_scopes(file, current)
-        logins.admit(Root(call), [carried, carried])
+        logins.admit(Root(call), [Login("admin", {"password": "old"}, {})])
+        carried = [*logins.of_scopes(file, current)]
+        assert [each.name for each in carried] == ["admin", "pg"]
+        logins.admit(Root(call), 2 * carried)
     with serving(programs, past.parent) as call:
+        assert "header" in call("kv/put", key(1), call("auth/authenticate", admin)["token"])
         token = call("auth/authenticate", login)["token"]
         assert "compacted" in call("kv/range", {**leader, "revision": old}, token)["message"]
     assert patroni_keys.scopes(patroni_keys.read(past / "snap/db")) == {"/pg/": keys}

@@ -30,7 +30,9 @@ def database(revision=7, index=9, pages=4, transaction=1, members=(), keys=None)
         buckets[b"members"] = bytes(16) + leaf(entries)
     if keys:
         records = {
-            struct.pack(">QcQ", revision, b"_", at): encode({1: key.encode(), 5: value.encode()})
+            struct.pack(">QcQ", revision, b"_", at): encode(
+                {1: key.encode(), 2: revision, 5: value.encode()}
+            )
             for at, (key, value) in enumerate(keys.items())
         }
         buckets[b"key"] = bytes(16) + leaf(records)

@@ -32,6 +32,7 @@ class Reading:
     unapplied: Mapping[str, int] = field(default_factory=dict)
     """The keys that later entries of its WAL write, each with the index of the last one."""
     scopes: Scopes = field(default_factory=dict, repr=False)
+    """A member also sends unproven ones, because only the seed knows the source."""
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
     """The fields of a `Login` for each user that may write to a scope."""
 

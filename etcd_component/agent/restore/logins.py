@@ -6,9 +6,11 @@ import base64
 import secrets
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.access import ROOT
 from etcd_component.agent.etcd import accounts
 from etcd_component.etcd_api.auth import NO_END
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound
+from etcd_component.shared.access.permissions import parse_permissions
 from etcd_component.shared.restore.login import Login
 
 if TYPE_CHECKING:
@@ -21,17 +23,34 @@ if TYPE_CHECKING:
 
 def of_scopes(database: Path, prefixes: Collection[str]) -> Iterator[Login]:
     """The users with a role for these scopes, declared or not. Raises Damaged, OSError."""
-    keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
-    writing = {
-        role: [each.as_json() for each in permissions]
-        for role, permissions in accounts.roles(database).items()
-        if any(_may_write(each, key) for each in permissions for key in keys)
-    }
-    hashes = accounts.password_hashes(database)
+    return writers(_read(database) if prefixes else (), prefixes)
+
+
+def _read(database: Path) -> Iterator[Login]:
+    granted, hashes = accounts.roles(database), accounts.password_hashes(database)
     for name, held in accounts.users(database).items():
-        roles = {role: writing[role] for role in held if role in writing}
-        if roles and hashes.get(name) and name != "root":
+        if hashes.get(name) and name != ROOT:
+            roles = {role: [each.as_json() for each in granted.get(role, ())] for role in held}
             yield Login(name, {"hashedPassword": base64.b64encode(hashes[name]).decode()}, roles)
+
+
+def writers(logins: Iterable[Login], prefixes: Collection[str]) -> Iterator[Login]:
+    """Those that may write to one of these scopes, with only the roles that permit it."""
+    keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
+    for login in logins:
+        roles = {
+            role: granted
+            for role, granted in login.roles.items()
+            # The role root permits everything, although it lists no permissions.
+            if role == ROOT
+            or any(
+                _may_write(each, key)
+                for each in parse_permissions({"perm": granted})
+                for key in keys
+            )
+        }
+        if roles:
+            yield Login(login.name, login.secret, roles)
 
 
 def _may_write(permission: Permission, key: bytes) -> bool:

@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import base64
+import contextlib
+import json
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.decide import current_scopes
 from etcd_component.agent.etcd.session import Credentials
+from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import alarms, current, kept, logins, root
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, say, warn
-from etcd_component.shared.restore import patroni_keys
+from etcd_component.shared.restore import database_file, patroni_keys
 from etcd_component.shared.restore.login import Login
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     from etcd_component.agent.decide.current_scopes import Current
     from etcd_component.agent.decide.node_state import NodeState, Prepared
@@ -25,6 +31,24 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import SwitchOptions
     from etcd_component.shared.restore.patroni_keys import Change
 
+_OLD_KEYS = "old-keys.json"
+
+
+def note_old_keys(scratch: Path) -> None:
+    """Scan the restored data while the cluster still serves. Raises NotRestorable, OSError."""
+    try:
+        found = patroni_keys.read(kept.database(scratch / "member"))
+    except database_file.Damaged as error:
+        raise NotRestorable(str(error)) from error
+    files.atomic_write(scratch / _OLD_KEYS, json.dumps(found), 0o600)
+
+
+def _take_old_keys(scratch: Path) -> dict[str, str]:
+    """The note is used once, because the edit outdates it. A repeated switch scans again."""
+    noted = files.read_text(scratch / _OLD_KEYS)
+    files.remove(scratch / _OLD_KEYS)
+    return json.loads(noted) if noted else patroni_keys.read(kept.database(scratch / "member"))
+
 
 def keep_current(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
@@ -33,17 +57,27 @@ def keep_current(
     doing("putting Patroni's current keys into the restored data")
     number = prepared.number
     scratch = restore_progress.scratch(instance, number)
-    readings = [current.read(instance, state, number), *current.received(instance, number)]
-    chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
-    restored = patroni_keys.read(kept.database(scratch / "member"))
-    changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
-    if not changes:
-        return
-    with root.session(instance, scratch, Credentials(run.stdin), run.waits) as session:
+    restored = _take_old_keys(scratch)
+    in_source = patroni_keys.proven(patroni_keys.scopes(restored))
+    editing = root.session(instance, scratch, Credentials(run.stdin), run.waits)
+    with ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as stack:
+        own = thread.submit(current.read, instance, state, number)
+        # If an edit is certain, the temporary etcd starts while the former data is read.
+        session = stack.enter_context(editing) if in_source else None
+        readings = [
+            replace(each, scopes=patroni_keys.proven(each.scopes, in_source))
+            for each in (own.result(), *current.received(instance, number))
+        ]
+        chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
+        changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
+        if not changes:
+            return
+        session = session or stack.enter_context(editing)
         alarms.disarm(session, instance.name)
         write(session, changes)
-        for login in chosen.reading.logins if chosen else ():
-            _keep_login(session, instance.name, Login(**login))
+        users = [Login(**each) for each in chosen.reading.logins] if chosen else []
+        for login in logins.writers(users, [change.prefix for change in changes]):
+            _keep_login(session, instance.name, login)
     files.synchronize_tree(scratch)
     _report(instance.name, changes, chosen)
 

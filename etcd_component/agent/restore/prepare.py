@@ -23,6 +23,7 @@ from etcd_component.agent.restore import (
     former_cluster,
     kept,
     logins,
+    patroni,
     raft_index,
     root,
     source,
@@ -134,6 +135,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         root.keep_certificate(scratch, known["root"])
         chown_to_etcd(scratch)
         _set_logins(run, instance, scratch, known)
+        patroni.note_old_keys(scratch)
     # If the record outlasted these data, the switch would take the former data for them.
     files.synchronize_tree(scratch)
     uploaded = str(Path.cwd() / options.file) if options.file else ""

@@ -16,7 +16,8 @@ from etcd_component.shared.io import files
 from etcd_component.shared.restore import protobuf
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    import re
+    from collections.abc import Iterator
     from pathlib import Path
 
 _PAGE = struct.Struct("<8xHH4x")
@@ -113,13 +114,14 @@ def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
         yield from _Reader(stream).revisions()
 
 
-def keys(file: Path, is_wanted: Callable[[bytes], bool]) -> dict[bytes, bytes]:
-    """The wanted keys that exist at the last revision, with their values.
+def keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
+    """The keys that contain a match and exist at the last revision, with their values.
 
-    If the member writes meanwhile, they may be incomplete. Raises Damaged, OSError.
+    Whole pages are searched first, so the pattern must have no anchors. If the member writes
+    meanwhile, the keys may be incomplete. Raises Damaged, OSError.
     """
     with file.open("rb") as stream:
-        return _Reader(stream).keys(is_wanted)
+        return _Reader(stream).keys(wanted)
 
 
 def copy_as_snapshot(file: Path, snapshot: Path) -> None:
@@ -187,23 +189,35 @@ class _Reader:
             if isinstance(key, bytes):
                 yield key, size, revision[17:] == b"t"
 
-    def keys(self, is_wanted: Callable[[bytes], bool]) -> dict[bytes, bytes]:
+    def keys(self, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
+        """This runs while a cluster is down, so it reads whole pages and decodes few revisions."""
         bucket = self._buckets(self._meta()[0]).get(b"key")
         found, seen = {}, set()
-        for revision, offset, size in self._bucket(bucket) if bucket else ():
-            # The key is the first field. This loop runs for every revision while a cluster is down.
-            record = self._bytes(offset, size)
-            length, start = protobuf.decode_varint(record, 1)
-            key = record[start : start + length]
-            if key not in seen and is_wanted(key):
-                seen.add(key)
-                value = protobuf.leading_fields(record).get(_VALUE, b"")
-                if revision[17:] != b"t" and isinstance(value, bytes):
-                    found[key] = value
+        for page, count in self._leaves(self._root(bucket), set()) if bucket else ():
+            last = (count - 1) * _LEAF.size
+            size = last + sum(self._unpack(_LEAF, page + _PAGE.size + last))
+            content = self._bytes(page + _PAGE.size, max(size, last + _LEAF.size))
+            if not wanted.search(content):
+                continue
+            for element in range(last, -1, -_LEAF.size):
+                distance, length, size = _LEAF.unpack_from(content, element)
+                record = element + distance + length
+                if record + size > len(content):
+                    raise Damaged(f"it is damaged at byte {page:,}")
+                # The key is the first field.
+                key_length, start = protobuf.decode_varint(content, record + 1)
+                key = content[start : start + key_length]
+                if key not in seen and wanted.search(key):
+                    seen.add(key)
+                    revision = content[record - length : record]
+                    fields = protobuf.leading_fields(content[record : record + size])
+                    value = fields.get(_VALUE, b"")
+                    if revision[17:] != b"t" and isinstance(value, bytes):
+                        found[key] = value
         return found
 
     def _buckets(self, root: int) -> dict[bytes, int]:
-        return {name: offset for name, offset, _ in self._entries(root * self._page_size, set())}
+        return {name: offset for name, offset, _ in self._entries(root * self._page_size)}
 
     def _meta(self) -> tuple[int, ...]:
         """Root page, number of pages and transaction, from the newer meta page."""
@@ -226,13 +240,23 @@ class _Reader:
         return int(revision)
 
     def _bucket(self, offset: int) -> Iterator[tuple[bytes, int, int]]:
-        (root,) = self._unpack(_BUCKET, offset)
-        return self._entries(root * self._page_size if root else offset + _BUCKET.size, set())
+        return self._entries(self._root(offset))
 
-    def _entries(
-        self, page: int, seen: set[int], depth: int = 0
-    ) -> Iterator[tuple[bytes, int, int]]:
-        """Each key below a page with offset and size of its value, the last key first.
+    def _root(self, bucket: int) -> int:
+        (root,) = self._unpack(_BUCKET, bucket)
+        return root * self._page_size if root else bucket + _BUCKET.size
+
+    def _entries(self, root: int) -> Iterator[tuple[bytes, int, int]]:
+        """Each key below a page with offset and size of its value, the last key first."""
+        for page, count in self._leaves(root, set()):
+            for number in reversed(range(count)):
+                element = page + _PAGE.size + number * _LEAF.size
+                distance, length, size = self._unpack(_LEAF, element)
+                key = element + distance
+                yield self._bytes(key, min(length, _MAX_KEY)), key + length, size
+
+    def _leaves(self, page: int, seen: set[int], depth: int = 0) -> Iterator[tuple[int, int]]:
+        """Offset and number of keys of each leaf below a page that has any, the last leaf first.
 
         A tree has no page twice. `seen` are those of this tree so far.
         """
@@ -240,15 +264,12 @@ class _Reader:
         if flags not in {_IS_BRANCH, _IS_LEAF} or depth > _MAX_DEPTH or page in seen:
             raise Damaged(f"it is damaged at byte {page:,}")
         seen.add(page)
-        for number in reversed(range(count)):
-            element = page + _PAGE.size + number * _LEAF.size
-            if flags == _IS_BRANCH:
-                (child,) = self._unpack(_BRANCH, element)
-                yield from self._entries(child * self._page_size, seen, depth + 1)
-            else:
-                distance, length, size = self._unpack(_LEAF, element)
-                key = element + distance
-                yield self._bytes(key, min(length, _MAX_KEY)), key + length, size
+        if flags == _IS_BRANCH:
+            elements = self._bytes(page + _PAGE.size, count * _BRANCH.size)
+            for (child,) in reversed([*_BRANCH.iter_unpack(elements)]):
+                yield from self._leaves(child * self._page_size, seen, depth + 1)
+        elif count:
+            yield page, count
 
     def _unpack(self, layout: struct.Struct, offset: int) -> tuple[int, ...]:
         return layout.unpack(self._bytes(offset, layout.size))

@@ -15,7 +15,7 @@ from etcd_component.shared.restore import database_file
 from etcd_component.shared.values.json_object import json_object
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
     from pathlib import Path
 
     Scopes = Mapping[str, Mapping[str, str]]
@@ -28,13 +28,16 @@ LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
 _STEERING = ("leader", "failover")
 """Never written, because either would decide an election."""
 _NAMES = (*LASTING, *_STEERING)
-_ENDINGS = tuple(f"/{name}".encode() for name in _NAMES)
 _MEMBERS = "members/"
+_IN_KEY = re.compile(f"/(?:{_MEMBERS}|(?:{'|'.join(_NAMES)})(?![ -~]))".encode())
+"""A name ends its key. In a page, a field's tag or a revision follows; neither is printable."""
 _FIELDS = {
     "config": {"loop_wait", "retry_timeout", "postgresql", "pause", "synchronous_mode"},
     "status": {"optime"},
     "sync": {"sync_standby"},
 }
+_MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "standby_cluster"}
+"""A `config` may have only these, which do not count as proof."""
 _PATTERNS = {
     "initialize": "",
     "optime/leader": r"\d+",
@@ -64,14 +67,14 @@ def read(database: Path) -> dict[str, str]:
 
     Raises Damaged, OSError.
     """
-    found = database_file.keys(database, lambda key: key.endswith(_ENDINGS) or b"/members/" in key)
+    found = database_file.keys(database, _IN_KEY)
     return {text(key): text(value) for key, value in found.items()}
 
 
 def prefixes_in(database: Path) -> set[str]:
     """The prefixes of the scopes in a file; none if it cannot be read."""
     try:
-        return {*scopes(read(database))}
+        return {*proven(scopes(read(database)))}
     except (database_file.Damaged, OSError):
         return set()
 
@@ -82,24 +85,40 @@ def text(content: bytes) -> str:
 
 
 def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """The scopes that their values prove. Other programs have keys of the same names."""
-    return {prefix: keys for prefix, keys in _by_prefix(values).items() if _is_proven(keys)}
+    """The scopes, and what may be the remains of one. Only the `proven` ones may be touched."""
+    return {
+        prefix: keys
+        for prefix, keys in _by_prefix(values).items()
+        if _is_proven(keys)
+        or _signs(keys)
+        or _MORE_SETTINGS & json_object(keys.get("config", "")).keys()
+    }
+
+
+def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
+    """The scopes that their values prove, or that the source of the restore has proven.
+
+    Other programs have keys of the same names.
+    """
+    return {
+        prefix: keys for prefix, keys in found.items() if prefix in in_source or _is_proven(keys)
+    }
 
 
 def changes(restored: Mapping[str, str], current: Scopes) -> list[Change]:
     """A change for each scope that is in the restored keys or in the current data."""
     past = _by_prefix(restored)
     return [
-        _change(prefix, past.get(prefix, {}), current.get(prefix))
-        for prefix in sorted({*scopes(restored), *current})
+        _change(prefix, past.get(prefix, {}), current.get(prefix, {}))
+        for prefix in sorted({*proven(past), *current})
     ]
 
 
-def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str] | None) -> Change:
-    if current is None:
+def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) -> Change:
+    if "initialize" in past and not _is_proven(current):
         # A server with another system ID would exit, and without the key an empty server would
         # create a new database. An empty value causes neither, and the leader fills it in.
-        current = {"initialize": ""} if "initialize" in past else {}
+        current = {"initialize": "", **current}
     lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(_MEMBERS)}
     ttl = str(json_object(current.get("config", "")).get("ttl"))
@@ -124,13 +143,18 @@ def _by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 def _is_proven(keys: Mapping[str, str]) -> bool:
     """It takes a member, a system ID of PostgreSQL, or two other values in Patroni's format."""
-    signs = [fields & json_object(keys.get(name, "")).keys() for name, fields in _FIELDS.items()]
-    matches = [re.fullmatch(_PATTERNS[name], keys[name]) for name in _PATTERNS.keys() & keys]
     return (
         any(_is_member(value) for name, value in keys.items() if name.startswith(_MEMBERS))
         or bool(re.fullmatch(_SYSTEM_ID, keys.get("initialize", "")))
-        or sum(map(bool, [*signs, *matches])) > 1
+        or _signs(keys) > 1
     )
+
+
+def _signs(keys: Mapping[str, str]) -> int:
+    """The number of values in Patroni's format, apart from members and a system ID."""
+    signs = [_FIELDS[name] & json_object(keys[name]).keys() for name in _FIELDS.keys() & keys]
+    matches = [re.fullmatch(_PATTERNS[name], keys[name]) for name in _PATTERNS.keys() & keys]
+    return sum(map(bool, [*signs, *matches]))
 
 
 def _is_member(value: str) -> bool:

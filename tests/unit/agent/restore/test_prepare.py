@@ -128,8 +128,15 @@ ENCRYPTED = b"age-encryption.org/v1"
 
 
 @pytest.fixture
-def node(joined, etcd, programs):
+def node(joined, etcd, programs, monkeypatch):
     """A member with an upload and kept data. The temporary etcd answers as the cluster does."""
+    run_program = prepare.run_program
+
+    def etcdutl(*words, **options):
+        databases.write_member(joined.data / "restore-1/member", keys={"/pg/leader": "db0"})
+        return run_program(*words, **options)
+
+    monkeypatch.setattr(prepare, "run_program", etcdutl)
     (joined.home / "upload").write_bytes(databases.snapshot())
     databases.write_member(joined.data / KEPT)
     etcd.answer("auth/authenticate", {"token": "token"})
@@ -141,6 +148,13 @@ def node(joined, etcd, programs):
 def test_a_sound_source_is_prepared_while_the_member_serves(node, etcd, source):
     node.run(f"{PREPARE} {source}", SECRETS)
     assert (etcd.state.prepared_restore.revision, etcd.changes) == (7, [])
+    assert json.loads((node.data / "restore-1/old-keys.json").read_text()) == {"/pg/leader": "db0"}
+
+
+def test_data_that_cannot_be_scanned_is_refused_while_the_member_serves(node, etcd, monkeypatch):
+    monkeypatch.setattr(databases, "database", lambda **_: b"damaged")
+    node.refuses(FROM_FILE, "upload cannot be restored", SECRETS)
+    assert etcd.changes == []
 
 
 def test_a_restore_that_the_others_could_not_join_is_refused(node):

@@ -11,10 +11,11 @@ import pytest
 
 from etcd_component.agent.decide.current_scopes import Reading
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.restore import current, logins, root, steps
+from etcd_component.agent.restore import current, logins, patroni, root, steps
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.restore import patroni_keys
 from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 
@@ -121,7 +122,7 @@ def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits
 def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
     joined, etcd, edits, monkeypatch, capsys
 ):
-    users = [{"name": name, "secret": {}, "roles": {}} for name in ("damaged", "sound")]
+    users = [{"name": name, "secret": {}, "roles": {"root": []}} for name in ("damaged", "sound")]
     newer = Reading("etcd-2", 2, [1, 2], revision=8, logins=users)
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     admit = MagicMock(side_effect=[Refusal("etcd refuses auth/role/grant"), None])
@@ -129,3 +130,43 @@ def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
     joined.run(SWITCH)
     assert (etcd.state.restore_done, admit.call_count) == (1, 2)
     assert "the user damaged" in capsys.readouterr().out
+
+
+def write_current(joined, keys):
+    members = [{"id": 1, "name": "etcd-1", "peerURLs": ["a"]}]
+    databases.write_member(joined.data / "member", keys=keys, members=members)
+
+
+def test_a_config_stays_that_is_all_that_is_left_of_its_scope(joined, edits, capsys):
+    write_current(joined, dict.fromkeys(("/app/config", "/pg/config"), '{"pause": true}'))
+    joined.run(SWITCH)
+    assert written_config(edits) == b'{"pause": true}'
+    assert "/app/" not in capsys.readouterr().out
+
+
+def test_a_scope_stays_that_the_source_lacks(joined, edits):
+    databases.write_member(joined.data / "restore-1/member")
+    joined.run(SWITCH)
+    assert written_config(edits) == b"own"
+
+
+def test_only_a_repeated_switch_scans_the_restored_data(joined, edits, database, monkeypatch):
+    patroni.note_old_keys(joined.data / "restore-1")
+    assert (joined.data / "restore-1/old-keys.json").stat().st_mode & 0o777 == 0o600
+    scan = MagicMock(wraps=patroni_keys.read)
+    monkeypatch.setattr(patroni_keys, "read", scan)
+    edits.side_effect = ApiError("it fails")
+    with pytest.raises(Refusal, match="cannot replace"):
+        joined.run(SWITCH)
+    scan.assert_called_once_with(database)
+    edits.side_effect = None
+    joined.run(SWITCH)
+    scan.assert_any_call(joined.data / "restore-1/member/snap/db")
+    assert edits.call_args_list[0] == edits.call_args_list[1]
+
+
+def test_without_patroni_nothing_is_edited(joined, edits):
+    databases.write_member(joined.data / "restore-1/member")
+    write_current(joined, {"/app/config": '{"ttl": 5}'})
+    joined.run(SWITCH)
+    assert not edits.called

@@ -2,7 +2,8 @@
 
 import pytest
 
-from etcd_component.shared.restore.patroni_keys import changes, scopes
+from etcd_component.shared.restore.patroni_keys import changes, proven, read, scopes
+from tests.unit import databases
 
 MEMBER = '{"conn_url": "postgres://db/postgres", "state": "running"}'
 LASTING = {
@@ -32,7 +33,7 @@ def test_a_scope_is_found_in_any_namespace_without_the_keys_of_others(prefix):
     ["initialize", "members/sync", "config sync", "status history", "failsafe optime/leader"],
 )
 def test_the_remains_of_a_scope_prove_it(names):
-    assert [*scopes({f"/pg/{name}": ALL[name] for name in names.split()})] == ["/pg/"]
+    assert [*proven(scopes({f"/pg/{name}": ALL[name] for name in names.split()}))] == ["/pg/"]
 
 
 @pytest.mark.parametrize(
@@ -58,6 +59,25 @@ def test_current_keys_stay_except_those_that_decide_an_election(past, deleted):
 
 def test_each_scope_is_decided_alone_and_no_old_key_returns():
     past = below("/pg/0/", ALL) | below("/pg/1/", ALL)
-    known, unknown = changes(past, {"/pg/0/": {"config": "new"}})
-    assert ({*known.deleted}, known.lasting) == ({*ALL} - {"config"}, {"config": "new"})
+    current = {"config": "new", "initialize": LASTING["initialize"]}
+    known, unknown = changes(past, {"/pg/0/": current})
+    assert ({*known.deleted}, known.lasting) == ({*ALL} - {*current}, current)
     assert ({*unknown.deleted}, unknown.lasting) == ({*ALL} - {"initialize"}, {"initialize": ""})
+
+
+@pytest.mark.parametrize(
+    "remains", [{"config": '{"pause": true}'}, {"config": '{"ttl": 60}'}, {"sync": ALL["sync"]}]
+)
+def test_remains_stay_only_where_the_source_proves_the_scope(remains):
+    past, today = below("/pg/", ALL), below("/pg/", remains) | below("/app/", remains)
+    (change,) = changes(past, proven(scopes(today), proven(scopes(past))))
+    assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": ""})
+
+
+def test_only_keys_with_patronis_names_are_read(tmp_path):
+    others = {"/configmaps/a": "x", "/a/status/b": "x", "/a": "/pg/members/db0"}
+    for name, value in ALL.items():
+        wanted = {f"/{'long' * 50}/{name}": value}
+        for keys in (wanted, others | wanted):
+            (tmp_path / "db").write_bytes(databases.database(keys=keys))
+            assert read(tmp_path / "db") == wanted
