@@ -123,10 +123,10 @@ class Job:
             return
         self._require_space(before)
         self._load_into_memory([self.own])
+        if needs_restart:
+            next_start.require_none(self.instance, next_start.look(self.instance))
         with Turn(self.instance, patience) as turn:
             waiting.await_turn(patience, turn)
-            if needs_restart:
-                next_start.require_none(self.instance, next_start.look(self.instance))
             turn.confirm()
             self._run(before, needs_restart=needs_restart)
 

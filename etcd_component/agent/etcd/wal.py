@@ -7,6 +7,7 @@ is the padding, and a record with type, checksum and data (protobuf; etcd's wal/
 from __future__ import annotations
 
 import contextlib
+import os
 import re
 import struct
 from itertools import islice
@@ -28,6 +29,8 @@ _TYPE, _DATA = 1, 3
 """Field numbers of a record."""
 _ENTRY_TYPE, _SNAPSHOT_TYPE = (protobuf.encode({_TYPE: kind}) for kind in (_ENTRY, _SNAPSHOT))
 """How such records begin."""
+_SNAPSHOT_START = re.compile(_SNAPSHOT_TYPE + rb"(?<=..\0{5}[\0\x80-\x87]..)", re.DOTALL)
+"""The beginning of a snapshot record, after the length of a short frame."""
 _IDS = (1, 2)
 """The field numbers of the IDs of the member and of its cluster."""
 _SNAPSHOT_INDEX = 1
@@ -38,6 +41,9 @@ _INDEX = 3
 _HEAD = 64
 """The number of bytes that are read of each record."""
 _BUFFER = 1 << 16
+_CHUNK = 1 << 21
+_SAMPLE_FRAMES = 5000
+"""The number of frames that are followed in a file without a gap."""
 _FIRST_FRAMES = 9
 """The number of frames to search for a file's metadata, which is near its beginning."""
 _FIRST_FILE = f"{0:016x}-{0:016x}.wal"
@@ -178,11 +184,25 @@ def numbered_files(directory: Path, kind: str) -> list[tuple[int, Path]]:
     return [(int(match[1], 16), path) for match, path in matches if match]
 
 
-def readable_length(piece: Path) -> int:
-    """The bytes of a WAL file up to the end of its last complete frame. Raises OSError."""
+def reaches(piece: Path, position: int) -> bool:
+    """Whether a WAL file has complete frames up to this position. Raises OSError.
+
+    Following all frames takes a second, so a long file is read in full only if it has a gap.
+    """
     with piece.open("rb", _BUFFER) as stream:
-        start, length = max(_frames(stream), default=(0, 0))
-    return start + length + -length % 8
+        for number, (start, length) in enumerate(_frames(stream)):
+            if start + length + -length % 8 >= position:
+                return True
+            if number == _SAMPLE_FRAMES and not _has_gap(piece, position):
+                return True
+    return position == 0
+
+
+def _has_gap(piece: Path, position: int) -> bool:
+    """A truncated file lacks the last bytes, or has a hole if etcd has written to it since."""
+    with piece.open("rb", 0) as stream:
+        last = os.pread(stream.fileno(), _HEAD, position - _HEAD)
+        return not any(last) or stream.seek(0, os.SEEK_HOLE) < position
 
 
 def has_all_after(member: Path, index: int) -> bool:
@@ -194,8 +214,11 @@ def has_all_after(member: Path, index: int) -> bool:
     pieces = numbered_files(member / "wal", "wal")
     if not pieces or pieces[0][0] > index:
         return False
+    replayed = [piece for _, piece in pieces[read_from([first for first, _ in pieces], index) :]]
+    if not any(_may_have_snapshot_after(piece, index) for piece in replayed):
+        return True
     entry = b""
-    for _, piece in pieces[read_from([first for first, _ in pieces], index) :]:
+    for piece in replayed:
         # Decoding every record would take seconds.
         for head in _heads(piece):
             if head.startswith(_ENTRY_TYPE):
@@ -205,6 +228,22 @@ def has_all_after(member: Path, index: int) -> bool:
                 if _record(head)[1].get(_SNAPSHOT_INDEX, 0) > reached:
                     return False
     return True
+
+
+def _may_have_snapshot_after(piece: Path, index: int) -> bool:
+    """A search is far faster than following the frames, but a client's value can match it too."""
+    with piece.open("rb", 0) as stream:
+        for offset in range(0, stream.seek(0, os.SEEK_END), _CHUNK):
+            chunk = os.pread(stream.fileno(), _CHUNK + 2 * _HEAD, offset)
+            # The rest of the file is preallocated space.
+            if chunk == bytes(len(chunk)):
+                break
+            for match in _SNAPSHOT_START.finditer(chunk):
+                (length,) = struct.unpack_from("<I", chunk, match.start() - 8)
+                head = chunk[match.start() : match.start() + min(length, _HEAD)]
+                if _record(head)[1].get(_SNAPSHOT_INDEX, 0) > index:
+                    return True
+    return False
 
 
 def _heads(piece: Path) -> Iterator[bytes]:

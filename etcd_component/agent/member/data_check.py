@@ -28,6 +28,12 @@ class _OpenFile(NamedTuple):
     name: str
     status: os.stat_result
     position: int
+    link: Path
+    """Its descriptor in /proc."""
+
+    @property
+    def is_database(self) -> bool:
+        return self.name.startswith("db") and not self.name.startswith("db.tmp")
 
     def is_at(self, path: Path) -> bool:
         return path.exists() and os.path.samestat(self.status, path.stat())
@@ -51,6 +57,15 @@ def look(member: Path, pid: int, version: str) -> Iterator[Obstacle]:
     yield from _of_database(member / "snap" / "db", held)
 
 
+def lost_database(data: Path, pid: int) -> Path | None:
+    """The link in /proc to the open database of a data directory, if the file `db` is not it."""
+    held = [each for each in _open_files(pid) if each.is_database]
+    if any(each.is_at(data / "member/snap/db") for each in held):
+        return None
+    links = (each.link for each in held)
+    return next((link for link in links if data in Path(files.link_target(link)).parents), None)
+
+
 def _open_files(pid: int) -> Iterator[_OpenFile]:
     process = host.PROC / str(pid)
     for link in process.glob("fd/*"):
@@ -59,7 +74,7 @@ def _open_files(pid: int) -> Iterator[_OpenFile]:
         with contextlib.suppress(OSError):
             if target.is_absolute():
                 position = captured(r"^pos:\s*(\d+)", (process / "fdinfo" / link.name).read_text())
-                yield _OpenFile(target.name, link.stat(), as_number(position))
+                yield _OpenFile(target.name, link.stat(), as_number(position), link)
 
 
 def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
@@ -70,7 +85,7 @@ def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
         path = directory / each.name
         if path not in pieces or not each.is_at(path):
             return f"{path} was deleted, renamed or replaced"
-        if wal.readable_length(path) < each.position:
+        if not wal.reaches(path, each.position):
             return f"{path} was truncated or overwritten"
     # The checksums run through all files, also those that etcd has closed.
     for before, after in zip(pieces, pieces[1:]):
@@ -90,9 +105,7 @@ def _snapshot_fault(member: Path) -> str:
 
 def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[Obstacle]:
     # At the end of a defragmentation no database is open, and after a snapshot from the leader two.
-    databases = [
-        each for each in held if each.name.startswith("db") and not each.name.startswith("db.tmp")
-    ]
+    databases = [each for each in held if each.is_database]
     if not path.is_file():
         yield Obstacle(DATABASE, f"{path} is missing")
     elif databases and not any(each.is_at(path) for each in held):

@@ -62,17 +62,15 @@ def pass_gate(
             f" with, is not writable. {write_errors.advice(RUN)} and run `pulumi up` again"
         )
     turn.take()
+    # A former unit has its own installation, to which a failed switch returns.
+    found = next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
+    next_start.require_none(instance, found)
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
         view = turn.look(partial(_view_with_way_back, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
-            # A former unit has its own installation, to which a failed switch returns.
-            found = (
-                next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
-            )
-            next_start.require_none(instance, found)
             _treat_learners(instance, session, decision)
             for fault in decision.absent_voters:
                 warn(f"{instance.name}: the higher quota is rolled out although {fault}")
@@ -148,11 +146,11 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         return [other.label for other, is_ready in zip(others, ready) if not is_ready]
 
     turn.take()
+    next_start.require_none(instance, next_start.in_data(instance))
     for _ in attempts(run.waits.gate, _PAUSE):
         waiting = turn.look(not_ready, lambda names: not names)
         ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
         if not ruling.is_refused:
-            next_start.require_none(instance, next_start.in_data(instance))
             return
     message = (
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"

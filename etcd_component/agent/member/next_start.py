@@ -15,6 +15,7 @@ from etcd_component.shared.members import next_start as rules
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
@@ -47,6 +48,12 @@ def in_data(instance: Instance, unit: str = "", version: str = "") -> list[Obsta
     unit = unit or instance.paths.unit
     pid = _serving(unit)
     return _lasting(instance, unit, pid, version) if pid else []
+
+
+def lost_database(unit: str, data: Path) -> Path | None:
+    """The link in /proc to a database that only the unit's process still has; None without one."""
+    pid = _serving(unit)
+    return data_check.lost_database(data.resolve(), pid) if pid else None
 
 
 def _lasting(instance: Instance, unit: str, pid: int, version: str) -> list[Obstacle]:

@@ -7,6 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import data_check, installation_check, next_start
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -79,6 +80,24 @@ def test_snapshot_from_the_leader_is_needed_before_3_7(member):
     assert problems(member, ":") == ""
     assert "newest .snap file" in problems(member, "rm snap/*.snap")
     assert problems(member, ":", "3.7.3") == ""
+
+
+@pytest.mark.parametrize("later", [b"", entry(22) * 9], ids=["idle", "written since"])
+def test_long_file_is_followed_to_its_end_only_after_a_truncation(member, monkeypatch, later):
+    real, followed = wal._frames, []
+    monkeypatch.setattr(wal, "_frames", lambda it: (followed.append(1) or at for at in real(it)))
+    with (member / LAST).open("wb", buffering=0) as log:
+        log.write(metadata() + snapshot(20) + entry(21) * 50_000)
+        assert problems(member, ":") == ""
+        assert len(followed) < 10_000
+        log.truncate(log.tell() // 2)
+        log.write(later)
+        assert "truncated" in problems(member, ":")
+
+
+def test_start_check_comes_before_the_look_at_the_quorum(etcd, doomed):
+    etcd.down = {2, 3}
+    etcd.refuses("rollout", "could not start again")
 
 
 def test_former_database_may_stay_open_beside_the_new_one(member):
