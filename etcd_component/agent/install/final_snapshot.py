@@ -7,12 +7,14 @@ keeps one.
 
 from __future__ import annotations
 
+import contextlib
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.member import next_start
 from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts
@@ -23,6 +25,8 @@ from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import disk
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.shared.machine.paths import Paths
 
@@ -40,12 +44,26 @@ def database(paths: Paths, state: NodeState) -> Path | None:
     data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
     if data is None or state.has_left:
         return None
+    if lost := next_start.lost_database(paths.unit, data):
+        return lost
     current = data / "member" / _DATABASE
     if current.is_file():
         return current
     # An unfinished restore or rejoin has moved the data aside.
     copies = data.glob(f"member.before-*/{_DATABASE}")
     return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
+
+
+def is_lost(source: Path) -> bool:
+    """Whether this database was deleted or replaced, and lasts only while a process has it open."""
+    return host.PROC in source.parents
+
+
+@contextlib.contextmanager
+def held_open(source: Path) -> Iterator[Path]:
+    """A path to a lost database that outlasts the stop of etcd. Raises OSError."""
+    with source.open("rb") as stream:
+        yield host.PROC / "self" / "fd" / str(stream.fileno())
 
 
 def require_space(paths: Paths, source: Path) -> None:
@@ -77,7 +95,8 @@ def take(paths: Paths, name: str, source: Path) -> str:
         files.make_directory(directory, files.PRIVATE)
     part = FINAL_SNAPSHOTS / f"{name}.part"
     try:
-        database_file.copy_with_checksum(source, part, database_file.snapshot_size(source))
+        size = database_file.snapshot_size(source)
+        database_file.copy_with_checksum(source, part, size, follow=is_lost(source))
         contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
         # A damaged database is kept too: it may be all that is left.
         label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
@@ -87,7 +106,7 @@ def take(paths: Paths, name: str, source: Path) -> str:
     finally:
         files.remove(part)
     origin = source.parents[1].name
-    if origin == "member":
+    if origin == "member" or is_lost(source):
         return f"Its final snapshot is {file}."
     return (
         f"Its final snapshot is {file}. It was made from the copy {origin}, so that of another node"

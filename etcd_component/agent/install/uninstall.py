@@ -150,7 +150,12 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         doing("stopping etcd")
         if not unit_names.other_etcd():
             pin.disable_blocked(paths)
-        _remove_unit(removal)
+        if removal.database and final_snapshot.is_lost(removal.database):
+            with final_snapshot.held_open(removal.database) as source:
+                _remove_unit(removal)
+                removal.keep(final_snapshot.take(paths, removal.name, source))
+        else:
+            _remove_unit(removal)
         boot.remove(paths)
         unit_names.restore_mask(paths)
         pin.uninstall(paths)
@@ -212,6 +217,8 @@ def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
         removal.name, removal.data, removal.real = instance.name, instance.data, instance.real
     if run.options.remove_data and not run.options.no_final_snapshot:
         removal.database = final_snapshot.database(paths, state)
+        if removal.database is None and state.has_joined:
+            warn(f"{removal.name} keeps no final snapshot, because its database file is missing")
     return removal
 
 
@@ -227,9 +234,9 @@ def _remove_unit(removal: _Removal) -> None:
     for dependent in dependents.of(paths.unit):
         if dependent.needs_the_unit:
             warn(f"{dependent.cause}, so its next start will fail. Fix: " + dependent.fix)
-    if removal.database:
+    if removal.database and removal.data:
         # Only a clean stop writes the last entries into the database.
-        shutdown.begin("stop", paths.unit, removal.database.parents[2])
+        shutdown.begin("stop", paths.unit, removal.data)
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.kill(paths.unit)
@@ -262,11 +269,12 @@ def _remove_data(removal: _Removal) -> None:
     elif removal.database and final_snapshot.would_be_in(real):
         removal.keep(f"Its data remains in {real}: a final snapshot would be deleted with it.")
     else:
-        if removal.database:
+        if removal.database and not final_snapshot.is_lost(removal.database):
             removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
-        backups = data_directory.remove(real, removal.paths.made_parent)
-        removal.data_stay = bool(backups)
-        removal.keep(f"Its data in {real} was deleted. {backups}".rstrip())
+        others = data_directory.files_of_others(real)
+        kept = data_directory.remove(real, removal.paths.made_parent, others)
+        removal.data_stay = bool(kept)
+        removal.keep(f"Its data in {real} was deleted. {kept}".rstrip())
 
 
 def _clear_snapshot_directory(removal: _Removal) -> None:

@@ -7,6 +7,7 @@ import re
 import time
 from itertools import takewhile
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
@@ -24,12 +25,16 @@ from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.restore.kept_data import KEPT_LABELS
 
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
     "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
 )
 _NOT_DATA = ("lost+found", OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
+_OF_A_MEMBER = re.compile(rf"member|restore-\d+|{re.escape(OWNER_FILE)}\.new")
 _ELSEWHERE = another_directory()
 
 
@@ -62,6 +67,11 @@ def foreign_content(real: Path) -> list[str]:
     except (FileNotFoundError, NotADirectoryError):
         return []
     return [name for name in names if name not in _NOT_DATA and not name.startswith(_KEPT)]
+
+
+def files_of_others(real: Path) -> list[str]:
+    """The names beside a member's data that neither etcd nor etcd-node made. Raises OSError."""
+    return sorted(name for name in foreign_content(real) if not _OF_A_MEMBER.fullmatch(name))
 
 
 def is_unused(real: Path) -> bool:
@@ -163,21 +173,25 @@ def reason_to_stay(data: Path, real: Path) -> str:
     return ""
 
 
-def remove(real: Path, made_parent: Path) -> str:
+def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
     """Delete all data, and the directories that were created for it. Raises OSError.
 
-    Backups are kept. Returns a sentence that says where; empty if there are none.
+    Backups and the `spared` names are kept. Returns a sentence about them; empty without any.
     `made_parent` is a file with the nearest parent directory that already existed.
     """
     descriptor = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real)
+        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real, spared)
     finally:
         os.close(descriptor)
     files.synchronize(real)
-    if kept:
-        where = ", ".join(sorted(map(str, kept)))
-        return f"The backups in {where} were kept: move them out of {real} before it is used again."
+    kept |= {file.parent for name in spared for file in _backups_at(real / name)}
+    others = [name for name in spared if real / name not in kept and not split(name)[0]]
+    if kept or others:
+        parts = [f"backups in {', '.join(sorted(map(str, kept)))}"] if kept else []
+        parts += [f"other files ({', '.join(others)})"] if others else []
+        what = " and the ".join(parts)
+        return f"The {what} were kept: move them out of {real} before it is used again."
     base = Path(files.read_text(made_parent).strip() or real)
     # The file may have been written for a former instance's directory.
     if base not in (real, *real.parents):
@@ -187,14 +201,19 @@ def remove(real: Path, made_parent: Path) -> str:
     return ""
 
 
-def _empty(directory: int, device: int, path: Path) -> set[Path]:
+def _backups_at(path: Path) -> list[Path]:
+    found = [path] if path.is_symlink() else [path, *files.walk(path)]
+    return [each for each in found if split(each.name)[0]]
+
+
+def _empty(directory: int, device: int, path: Path, spared: Sequence[str] = ()) -> set[Path]:
     """Delete the contents of the open directory `path`, on that device only, except backups.
 
     Returns the directories that hold backups.
     """
     kept = set()
     with os.scandir(directory) as entries:
-        listed = list(entries)
+        listed = [entry for entry in entries if entry.name not in spared]
     for entry in listed:
         if not entry.is_dir(follow_symlinks=False):
             if split(entry.name)[0]:

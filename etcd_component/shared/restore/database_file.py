@@ -137,11 +137,14 @@ def copy_as_snapshot(file: Path, snapshot: Path) -> None:
     raise Damaged("it changes while it is copied")
 
 
-def copy_with_checksum(file: Path, snapshot: Path, size: int) -> None:
-    """Write the first `size` bytes and their SHA-256 to a new private file. Raises OSError."""
+def copy_with_checksum(file: Path, snapshot: Path, size: int, *, follow: bool = False) -> None:
+    """Write the first `size` bytes and their SHA-256 to a new private file. Raises OSError.
+
+    `file` may be a link only with `follow`.
+    """
     digest = hashlib.sha256()
     files.remove(snapshot)
-    descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW)
+    descriptor = os.open(file, os.O_RDONLY | (0 if follow else os.O_NOFOLLOW))
     with os.fdopen(descriptor, "rb") as source, files.writing_large(snapshot) as target:
         for chunk in _chunks(source, size):
             digest.update(chunk)

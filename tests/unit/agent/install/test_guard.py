@@ -1,13 +1,17 @@
 """A node refuses removals by itself, and keeps a final snapshot."""
 
 import hashlib
+import os
+import shutil
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.install import final_snapshot, guard
+from etcd_component.agent.install import final_snapshot, guard, uninstall
+from etcd_component.agent.member import next_start
 from etcd_component.agent.runtime import claim_file, frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.parsing import parse
@@ -98,6 +102,33 @@ def test_resumed_uninstall_does_not_call_a_former_copy_the_final_snapshot(node, 
     node.write(node.root / "data/member.before-restore-1-20260101/snap/db", "former keys")
     run("uninstall --remove-data")
     assert "made from the copy member.before-restore-1-20260101" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("deleted", ["data/member/snap", "data"])
+def test_deleted_database_is_saved_with_its_last_writes(node, monkeypatch, deleted):
+    monkeypatch.setattr(host, "PROC", Path("/proc"))
+    monkeypatch.setattr(next_start, "_serving", lambda _: os.getpid())
+    with (node.root / "data/member/snap/db").open("ab") as database:
+        database.write(b", flushed at the stop")
+        monkeypatch.setattr(uninstall, "_remove_unit", lambda _: database.close())
+        shutil.rmtree(node.root / deleted)
+        run("uninstall --remove-data")
+    assert [each[:-32] for each in snapshots()] == [b"all keys, flushed at the stop"]
+
+
+def test_destroy_warns_if_no_database_is_left(node, capsys):
+    (node.root / "data/member/snap/db").unlink()
+    run("uninstall --remove-data")
+    assert "warning: etcd-1 keeps no final snapshot" in capsys.readouterr().out
+    assert not (node.root / "data/member").exists()
+
+
+def test_files_of_others_in_the_data_directory_stay(node, capsys):
+    for name in ("mine.db", "member.bak/db", "restore-2/db", "member.left-20260101-000000/db"):
+        node.write(node.root / "data" / name, "keys")
+    run("uninstall --remove-data")
+    assert {path.name for path in (node.root / "data").iterdir()} == {"member.bak", "mine.db"}
+    assert "other files (member.bak, mine.db) were kept" in capsys.readouterr().out
 
 
 def test_member_that_has_left_is_uninstalled_without_a_snapshot(node):
