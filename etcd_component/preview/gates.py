@@ -38,7 +38,8 @@ def refusals(
     if step.restores or step.replaces_expired_ca:
         return
     if report.sides:
-        yield from filter(None, [split_brain.refusal(report.sides, step)])
+        is_higher = any(0 < row.observed.quota < step.quota for row in report.rows)
+        yield from filter(None, [split_brain.refusal(report.sides, step, raises_quota=is_higher)])
         return
     rows = [row for row in report.rows if row.observed.listed or row.observed.is_voter]
     if reason := _lower_quota(rows, step):

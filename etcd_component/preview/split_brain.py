@@ -19,7 +19,7 @@ def losses(found: Sequence[Side], step: PlannedChanges) -> Iterator[str]:
             )
 
 
-def refusal(found: Sequence[Side], step: PlannedChanges) -> str:
+def refusal(found: Sequence[Side], step: PlannedChanges, *, raises_quota: bool) -> str:
     """Why the nodes would refuse the update; empty if it ends the split or changes no member."""
     remaining = [
         side
@@ -28,7 +28,9 @@ def refusal(found: Sequence[Side], step: PlannedChanges) -> str:
         if side.running or not {*side.names} <= {*step.rejoins, *step.leaves, *step.lost}
     ]
     lost = [name for name in step.lost if sides.side_of(name, found)]
-    changes = step.restarts or step.joins or step.rejoins or step.leaves or lost
+    # The restart gate lets a higher quota pass, but no update starts a stopped side.
+    restarts = step.restarts and not (raises_quota and all(side.running for side in remaining))
+    changes = restarts or step.joins or step.rejoins or step.leaves or lost
     if not changes or len(remaining) <= 1:
         return ""
     return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"

@@ -15,7 +15,13 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import occupants, outdated_logins, refused_logins, refused_updates
+from etcd_component.observe import (
+    last_sound_data,
+    occupants,
+    outdated_logins,
+    refused_logins,
+    refused_updates,
+)
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan import (
     absent,
@@ -133,7 +139,8 @@ class UpdateReview:
     def finish(self, clusters: Sequence[_Registered]) -> None:
         """Show drift, and clusters that the program no longer has; `clusters` were reviewed.
 
-        The program fails if a deletion would, because the SSH login in the state is outdated.
+        The program fails if a deletion would, because the SSH login in the state is outdated,
+        or if it would take a cluster's last sound data.
         """
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._observed.drift:
@@ -144,6 +151,7 @@ class UpdateReview:
             finished.apply(self._warn_of_retained)
         if self._may_connect:
             finished.apply(self._refuse_outdated_logins)
+            finished.apply(self._refuse_loss_of_data)
         self.check_logins(finished)
 
     def check_logins(self, registered: pulumi.Output[Any]) -> None:
@@ -201,8 +209,17 @@ class UpdateReview:
         today = [node.login for node in self.configuration.nodes.values()]
         own = None if self._whole_stack else {each.name for each in self.configuration.clusters}
         check = partial(outdated_logins.refusal, self._previous, {*self._run.commands}, today, own)
-        if not (refusal := await asyncio.to_thread(check)):
-            return
+        if refusal := await asyncio.to_thread(check):
+            self._refuse_deletions(refusal)
+
+    async def _refuse_loss_of_data(self, _: object) -> Any:
+        """Raises RunError if the members that leave have the last sound data."""
+        for cluster in self.configuration.clusters:
+            record = self._previous.cluster(cluster.name)
+            if refusal := await asyncio.to_thread(last_sound_data.refusal, record, cluster):
+                self._refuse_deletions(refusal)
+
+    def _refuse_deletions(self, refusal: str) -> None:
         # The update fails only after its other steps, but a failed preview would prevent those too.
         is_cure = refused_logins.is_cure(self.configuration, self._previous)
         if pulumi.runtime.is_dry_run() and (is_cure or not machines.needs_all(self._run)):
