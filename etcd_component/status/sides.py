@@ -50,7 +50,10 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
     runs = not _status(observation, member).error
     if facts := observation.inspected.get(member.name):
         cluster_id = cluster_id or facts.cluster_id
-        members = members or facts.members or facts.stored_members
+        # While etcd replays its log, it answers with past lists. Its database has the last one.
+        is_starting = facts.unit == "activating"
+        stored = facts.stored_members
+        members = members or (stored if is_starting else ()) or facts.members or stored
         runs = runs or bool(facts.members)
     return Account(member.name, member.peer_url, cluster_id, members, runs)
 

@@ -227,10 +227,11 @@ def without_membership(configuration: str) -> str:
 
 
 def _members(target: Target) -> dict[str, Any]:
-    """The member list from its own peer port, in etcd's format; else that in its database."""
+    """The member list from its own peer port, in etcd's format, and that in its database."""
     members = Client(target.paths.pki, SHORT).members_or_none(target.peer_url)
+    stored = {"stored_members": split_brain.stored_members(target.data)}
     if not members:
-        return {"stored_members": split_brain.stored_members(target.data)}
+        return stored
     listed = [
         {
             "ID": str(member.id),
@@ -241,4 +242,4 @@ def _members(target: Target) -> dict[str, Any]:
         }
         for member in members
     ]
-    return {"members": listed}
+    return {"members": listed, **stored}

@@ -161,7 +161,7 @@ class Facts:
     """The name of the instance that the node holds; empty if there is none."""
     has_unreadable_backup_settings: bool = False
     stored_members: tuple[Member, ...] = ()
-    """The member list in its database, if `members` is empty."""
+    """The member list in its database."""
     start_obstacles: tuple[Obstacle, ...] = ()
     """Why its etcd, which serves, could not start again."""
     refusal: str = ""

@@ -128,3 +128,19 @@ def test_a_side_can_be_kept_although_the_other_machines_are_gone(well, forced):
     assert "etcd_lost: true" in first
     assert "take a backup now, and name it in etcd_restore" in first
     assert "etcd_lost" not in formats.as_text([analyze(seen)], width=1000, colour=False)
+
+
+@pytest.mark.parametrize(("quota", "is_refused"), [(2**31, True), (2**32, False)])
+def test_a_higher_quota_passes_in_a_split(forced, quota, is_refused):
+    for seq in (1, 2, 3):
+        forced = with_status(forced, seq, quota=2**31)
+    step = PlannedChanges("3.6.14", restarts=["etcd-1"], quota=quota)
+    assert ("would refuse" in "".join(warnings(analyze(forced), step))) == is_refused
+
+
+@pytest.mark.parametrize(("stored", "expected"), [(3, []), (1, SIDES)])
+def test_a_member_that_replays_its_log_is_judged_by_its_database(well, stored, expected):
+    everyone = well.status.members
+    seen = with_status(replace(well, status=answer(well, 2, everyone)), 1, error="timed out")
+    lists = {"members": everyone[:1], "stored_members": everyone[:stored]}
+    assert sides(with_facts(seen, 1, unit="activating", cluster_id=7, **lists)) == expected
