@@ -75,11 +75,12 @@ def _take(cluster: Cluster) -> str:
     """Back up to all targets from the first voter that is reached. Returns why that failed.
 
     A directory may be lost with its machine, so more voters are asked until two have a backup.
+    Voters on a smaller side of a split brain are skipped.
     """
     wanted = 2 if backup_first.further_voters(cluster) else 1
     flags = ["--with-second"] if wanted > 1 else []
     holders: list[str] = []
-    faults, failure = [], ""
+    faults, failure, split = [], "", ""
     for voter in cluster.voters:
         is_further = bool(holders or failure)
         if len(holders) == wanted or (is_further and wanted == 1):
@@ -89,14 +90,16 @@ def _take(cluster: Cluster) -> str:
             holders.append(voter.name)
         except InspectionError as error:
             faults.append(f"{voter.name}: {error}")
-            if isinstance(error, nodes.AgentError) and not is_further:
+            if isinstance(error, nodes.DeclinedError):
+                split = str(error)
+            elif isinstance(error, nodes.AgentError) and not is_further:
                 failure = str(error)
     if 0 < len(holders) < wanted:
         terminal.say(
             f"warning: {cluster.name}: no second voter could take a backup, so the one on"
             f" {holders[0]} would be lost with that machine ({'; '.join(faults)})"
         )
-    return failure if holders or failure else _unreachable(cluster, faults)
+    return failure if holders or failure else split or _unreachable(cluster, faults)
 
 
 def _take_on(voter: Instance, flags: list[str]) -> None:

@@ -7,6 +7,7 @@ from typing import BinaryIO
 
 from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
+from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client, failures
 from etcd_component.ssh.client import SshClient
@@ -27,6 +28,10 @@ _COMMAND_NOT_FOUND = 127
 
 class AgentError(InspectionError):
     """The node was reached, and the agent has failed there."""
+
+
+class DeclinedError(AgentError):
+    """The agent leaves the command to another member."""
 
 
 def inspect(
@@ -61,6 +66,8 @@ def run_agent(
     status, stdout, stderr = client.run_command(node, command, stdin, seconds)
     if status != 0:
         reason = failure_reason(node.login, status, stderr, stdout)
+        if status == AskAnother.status:
+            raise DeclinedError(reason)
         has_run = status != client.UNREACHABLE and failures.kind_of(reason) is not Kind.SUDO
         raise (AgentError if has_run else InspectionError)(reason)
     return stdout

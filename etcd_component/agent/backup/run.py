@@ -30,7 +30,16 @@ from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.backups.stores import StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, complain, doing, refuse, refusing, say, warn
+from etcd_component.shared.io.output import (
+    AskAnother,
+    Refusal,
+    complain,
+    doing,
+    refuse,
+    refusing,
+    say,
+    warn,
+)
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.space.disk import floor, make_room_for_backups
 from etcd_component.shared.values.sizes import described_size
@@ -52,6 +61,9 @@ def run(run: Run[BackupOptions]) -> None:
     paths, state = run.paths, node_state.read(run.paths)
     instance = as_it_runs(Instance.load(paths), state, Client(paths.pki, SHORT))
     options, settings = run.options, BackupSettings.load(paths)
+    found = () if options.scheduled or options.local else split_brain.look(instance)
+    if reason := split_brain.objection_to_backup(instance.name, found):
+        raise AskAnother(f"{instance.name}: " + reason)
     if options.local:
         _, errors = _take_local(run, instance)
     else:
@@ -86,7 +98,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
         return
     client = Client(paths.pki, SHORT)
     instance = as_it_runs(instance, state, client)
-    if reason := split_brain.objection_to_backup(instance):
+    if reason := split_brain.objection_to_backup(instance.name, split_brain.look(instance)):
         # The update goes on, because it may be the rejoin that ends the split.
         warn(f"{instance.name}: takes no backup before this update: " + reason)
         return
@@ -318,8 +330,7 @@ class Job:
 
     def _save_own(self, snapshot: Path) -> Origin:
         """Outlasts an election: the voter whose backup this takes over may have led."""
-        if reason := split_brain.objection_to_backup(self._instance):
-            refuse(reason)
+        split_brain.check_backup(self._instance)
         url, waits = self._instance.client_url, self._run.waits
         end = time.monotonic() + waits.login
         with refusing(ApiError, f"{url} gives no snapshot"):

@@ -13,8 +13,9 @@ from etcd_component.agent.fence import callers, check, record
 from etcd_component.agent.runtime import node_state
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
-from etcd_component.shared.io.output import refuse
+from etcd_component.shared.io.output import refuse, warn
 from etcd_component.shared.members import sides
+from etcd_component.shared.members.next_start import save_snapshot
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.members.sides import Account, Side
 from etcd_component.shared.restore import database_file
@@ -122,19 +123,27 @@ def objection_to_join(instance: Instance, declared: str) -> str:
     return f"{instance.name} cannot join: {sides.in_a_clause(found)}. {CHOOSE}" if found[1:] else ""
 
 
-def objection_to_backup(instance: Instance) -> str:
-    """Why this member takes no backup; empty unless a side at least as large as its own runs.
+def objection_to_backup(name: str, found: Sequence[Side]) -> str:
+    """Why this member takes no backup; empty unless a larger side than its own runs.
 
     Its backup would become `latest`, and would count for the schedule and retention of the others.
     """
-    found = look(instance)
-    own = sides.side_of(instance.name, found)
-    if own is None or all(len(each.running) < len(own.running) for each in found if each != own):
+    own = sides.side_of(name, found)
+    if own is None or all(len(each.running) <= len(own.running) for each in found):
         return ""
-    return (
-        f"{sides.in_a_clause(found)}. Only the side with the most running members takes backups."
-        f" {CHOOSE}"
-    )
+    return f"{sides.in_a_clause(found)}. A smaller side takes no backups. {CHOOSE}"
+
+
+def check_backup(instance: Instance) -> None:
+    """Raises Refusal with that objection. Otherwise it warns of each side that the backup lacks."""
+    found = look(instance)
+    if reason := objection_to_backup(instance.name, found):
+        refuse(reason)
+    for other in (side.running[0] for side in found if instance.name not in side.names):
+        warn(
+            f"{instance.name}: the cluster is split, so this backup lacks the writes of the side of"
+            f" {other}. To save those, run `{save_snapshot(other).line}` on its node"
+        )
 
 
 def refuse_until_chosen(denial: str, found: Iterable[Side]) -> NoReturn:

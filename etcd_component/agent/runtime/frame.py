@@ -166,7 +166,8 @@ def main(program: Program, argv: Sequence[str]) -> int:
         text = (
             _with_cause(run, refusal.problem, refusal.scope) if isinstance(refusal, Symptom) else ""
         )
-        return _fail(program, text or str(refusal), refusal.details)
+        _fail(program, text or str(refusal), refusal.details)
+        return refusal.status
     except (Stopped, KeyboardInterrupt):
         text = f"stopped while {output.being_done()}; it is safe to run this again"
         return _fail(program, text)

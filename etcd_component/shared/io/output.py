@@ -28,10 +28,18 @@ _LINES = 400
 class Refusal(Exception):
     """The run stops with exit status 1. The text says why, and what to do about it."""
 
+    status = 1
+
     def __init__(self, reason: str, details: str = "") -> None:
         """`details` are lines that explain the reason, such as the end of a log."""
         super().__init__(reason)
         self.details = details
+
+
+class AskAnother(Refusal):
+    """Another member may do what this one refuses. The exit status tells the caller so."""
+
+    status = 75
 
 
 class _State:

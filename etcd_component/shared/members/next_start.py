@@ -41,14 +41,18 @@ def described(obstacles: Sequence[Obstacle]) -> str:
     return "etcd runs, but could not start again: " + "; ".join(each.evidence for each in obstacles)
 
 
+def save_snapshot(name: str) -> Command:
+    """The command that saves a running member's data in a file on its node."""
+    cluster = name.rpartition("-")[0]
+    chosen = "" if cluster == "etcd" else f"ETCD_CLUSTER={cluster} "
+    return Command(f"{chosen}etcdctl --user root snapshot save /root/{name}.db", name)
+
+
 def back_up(name: str, *, has_backups: bool) -> Remedy:
     """How to save the data that only the process has. Neither way needs an update."""
     command, where = Command("etcd-cluster backup"), ""
     if not has_backups:
-        cluster = name.rpartition("-")[0]
-        chosen = "" if cluster == "etcd" else f"ETCD_CLUSTER={cluster} "
-        command = Command(f"{chosen}etcdctl --user root snapshot save /root/{name}.db", name)
-        where = " on its node"
+        command, where = save_snapshot(name), " on its node"
     return Remedy(
         "do not stop it, and take a backup now with {command}{where}", command=command, where=where
     )

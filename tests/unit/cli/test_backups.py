@@ -23,6 +23,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.shared.backups.backup_names import Backup as Stored
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.io.output import AskAnother
 from etcd_component.ssh import client
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
@@ -162,6 +163,16 @@ def test_only_a_failure_of_the_first_voter_fails_the_command(targets, monkeypatc
 
     monkeypatch.setattr(client, "run_command", run)
     assert printed("backup", status=status).count("is stored") == 2
+
+
+def test_a_voter_on_the_smaller_side_of_a_split_brain_is_skipped(targets, monkeypatch):
+    def run(node, *more):
+        declined = AskAnother.status, "", "it is split"
+        return declined if node.directory.name == "etcd-1" else targets.run(node, *more)
+
+    monkeypatch.setattr(client, "run_command", run)
+    assert printed("backup").count("is stored") == 2
+    assert [name for name, line in targets.commands if "--local" not in line] == ["etcd-2"]
 
 
 def test_a_failed_cluster_does_not_stop_the_others(

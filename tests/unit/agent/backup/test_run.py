@@ -633,11 +633,16 @@ def test_pruning_keeps_the_upload_that_another_member_has_begun(member):
 def test_the_smaller_side_of_a_split_brain_takes_no_backup_and_may_rejoin(
     member, monkeypatch, capsys
 ):
-    monkeypatch.setattr(backup.split_brain, "objection_to_backup", lambda _: "it is split")
+    monkeypatch.setattr(
+        backup.split_brain, "objection_to_backup", lambda _, found: found and "it is split"
+    )
+    monkeypatch.setattr(backup.split_brain, "look", lambda _: ("one side", "another"))
     before_change(member)
     assert "warning: etcd-1: takes no backup before this update" in capsys.readouterr().out
     with pytest.raises(Refusal, match="it is split"):
         member.run()
+    with pytest.raises(backup.AskAnother):
+        member.run(scheduled=False)
     assert member.snapshots == 0
 
 

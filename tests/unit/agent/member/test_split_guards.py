@@ -98,10 +98,18 @@ def test_a_disabled_member_waits_for_its_new_data(etcd, raised, starts):
     assert bool(etcd.running) == starts
 
 
-@pytest.mark.parametrize(("odd", "objects"), [(1, True), (3, False)])
-def test_only_the_largest_side_takes_backups(etcd, odd, objects):
-    force(etcd, odd)
-    assert (SPLIT in split_brain.objection_to_backup(etcd.instance)) == objects
+def test_a_smaller_side_takes_no_backups(etcd):
+    force(etcd, 1)
+    with pytest.raises(Refusal, match=SPLIT):
+        split_brain.check_backup(etcd.instance)
+
+
+@pytest.mark.parametrize("down", [set(), {2}])
+def test_any_other_side_takes_backups_and_says_what_they_lack(etcd, down, capsys):
+    force(etcd, 3)
+    etcd.down = down
+    split_brain.check_backup(etcd.instance)
+    assert "snapshot save /root/etcd-3.db" in capsys.readouterr().out
 
 
 def test_another_cluster_on_the_machine_of_a_former_peer_is_no_side(etcd):
