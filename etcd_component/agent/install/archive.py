@@ -41,6 +41,10 @@ _AGAIN = Remedy(
     up=UP,
     repair=Edit("etcd_repair", Change.RAISE),
 )
+_OWN_BUILD = Text(
+    ". Put the official archive on the mirror, or set {etcd_archive_sha256} if this one is your"
+    " own build"
+)
 _GZIP_MAGIC = bytes.fromhex("1f8b")
 _PIECE = 1 << 20
 _INSTALLATION = 150 << 20
@@ -75,7 +79,7 @@ def install(run: Run[BinaryOptions]) -> None:
             refuse(
                 f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
                 " The mirror may be stale, the transfer incomplete, or the file modified"
-                + (Text("; {again}", again=_AGAIN) if options.method == "upload" else "")
+                + (Text("; {again}", again=_AGAIN) if options.method == "upload" else _OWN_BUILD)
             )
         doing(f"unpacking etcd {options.version}")
         unpack(work / "etcd.tar.gz", work / "release")

@@ -7,6 +7,7 @@ import pytest
 from etcd_component.agent.install import adoption
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import download
 from etcd_component.agent.upgrade import snapshot
 from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io import files
@@ -56,6 +57,12 @@ def test_archive_of_another_version_is_not_installed(joined):
 def test_archive_does_not_take_the_space_that_a_member_needs(joined):
     joined.free_mib = 150
     joined.refuses(upload(joined), "where 150 are free; nothing was installed")
+
+
+def test_download_with_another_checksum_names_the_fixes(joined, monkeypatch):
+    monkeypatch.setattr(download, "fetch", lambda *_: "11")
+    line = f"{install('archive')} --sha256-amd64 00 --url http://127.0.0.1/etcd.tar.gz"
+    joined.refuses(line, "is 11, expected 00.* official archive .*etcd_archive_sha256")
 
 
 def test_failed_download_names_the_other_ways(joined):
