@@ -73,7 +73,7 @@ def lose_the_leaders_zone(nodes, stack, spread):
     nodes.kill(FIRST + 2)
     assert "the leadership was not handed to zone c" in stack.up().text
     stack.edit(etcd_leader_zone="a")
-    assert "etcd-3 cannot be reached" in stack.up().text
+    assert "etcd-3 will not learn which voters to prefer" in stack.up().text
     assert report(stack)["leader"] == "etcd-1"
     assert "zone a (etcd-1): MUST NOT FAIL" in stack.status().text
 

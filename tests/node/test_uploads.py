@@ -96,10 +96,11 @@ def test_uninstall_deletes_only_the_unused_upload_of_its_login(single: Members) 
     single.put_binary(1)
     single.put_certificate(1)
     single.put_config(1)
-    single.shell(1, f"touch /root/{NAME} /root/etcd-notes.txt {HOME}/{NAME}")
+    upload = f"etcd-{VERSION}-etcd-1-{single.instance(1).node.address}.tar.gz"
+    single.shell(1, f"touch /root/{upload} /root/etcd-notes.txt {HOME}/{upload}")
     assert "was removed from this machine" in single.uninstall(1, "--remove-data").stdout
     left = single.shell(1, f"ls /root/etcd-* {HOME}/etcd-*", check=False)
-    assert left.split() == [f"{HOME}/{NAME}", "/root/etcd-notes.txt"]
+    assert left.split() == [f"{HOME}/{upload}", "/root/etcd-notes.txt"]
 
 
 def test_preflight_refuses_uploads_to_a_world_writable_home(single: Members) -> None:
