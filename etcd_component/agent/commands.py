@@ -27,7 +27,7 @@ COMMANDS = {
     "preflight": Command(
         "preflight.command",
         "check this machine; changes nothing",
-        options.PreflightOptions,
+        options.PreflightCommandOptions,
         for_people=True,
         locks=(),
         claimed=False,

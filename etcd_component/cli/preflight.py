@@ -5,6 +5,7 @@ Each runs `etcd-node preflight` of this package, which is sent along and not ins
 
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -21,12 +22,12 @@ from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.machine.finding import HEADING
 from etcd_component.ssh import DEFAULT_USER, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import nodes
+from etcd_component.status.facts import document_in
 
 SECONDS = 130
 """Limit for a node; a slow disk takes 20 of them, and slow package repositories 40."""
@@ -101,20 +102,18 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
         arguments += ["--moved-from", previous.instances[instance.name].address]
     elif instance.name in previous.members:
         advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
-    command, stdin = command_line.loaded(arguments, sudo=login.sudo)
+    command, stdin = command_line.loaded([*arguments, "--json"], sudo=login.sudo)
     try:
         status, printed, complaint = client.run_once(login, command, stdin, SECONDS)
     except InspectionError as error:
         return False, f"not checked: {error}{advice}"
-    warnings = "".join(
-        f"\n  {line}" for line in printed.splitlines() if line.startswith("warning: ")
-    )
-    if status == 0 and command_line.proves(printed):
-        last = printed.rstrip().splitlines()[-2]
-        return True, last.removeprefix(f"{instance.name}: ") + warnings
-    _, separator, findings = complaint.partition(f"{HEADING}\n")
-    if separator:
-        return False, f"preflight failed:\n{findings.rstrip()}{warnings}"
+    with suppress(InspectionError):
+        result = document_in(printed, "passed")
+        warnings = "".join(f"\n  {line}" for line in result["warnings"])
+        if not result["passed"]:
+            return False, f"preflight failed:{result['details']}{warnings}"
+        if status == 0 and command_line.proves(printed):
+            return True, f"preflight passed ({result['details']}){warnings}"
     reason = nodes.failure_reason(login, status, complaint, printed)
     if status == 1 and not login.sudo and login.user != DEFAULT_USER:
         reason = logins.problem(login) or reason

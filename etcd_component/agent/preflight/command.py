@@ -22,15 +22,15 @@ from etcd_component.agent.preflight import (
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
-from etcd_component.shared.io.output import refuse, say, warn
-from etcd_component.shared.machine.finding import HEADING, Finding, Remark, listed
+from etcd_component.shared.io.output import print_json, refuse, say, warn, warnings
+from etcd_component.shared.machine.finding import Finding, Remark, listed
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import PreflightOptions
+    from etcd_component.agent.runtime.options import PreflightCommandOptions, PreflightOptions
 
 _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     diagnosis.causes,
@@ -69,12 +69,12 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
 USUAL_DATA = "/data/etcd"
 
 
-def run(run: Run[PreflightOptions]) -> None:
+def run(run: Run[PreflightCommandOptions]) -> None:
     """Check the specified instance, or each instance that has claimed this machine."""
     reports = [(subject, look(subject)) for subject in map(Subject.of, subjects(run.options))]
     # The first failure ends the run, so those that passed come first.
     for subject, findings in sorted(reports, key=lambda report: bool(report[1])):
-        conclude(subject, findings)
+        conclude(subject, findings, with_json=run.options.json)
 
 
 def look(subject: Subject) -> list[Finding]:
@@ -89,24 +89,31 @@ def look(subject: Subject) -> list[Finding]:
     return findings
 
 
-def conclude(subject: Subject, findings: list[Finding]) -> None:
-    """Print that the preflight passed. Raises Refusal if there are findings."""
+def conclude(subject: Subject, findings: list[Finding], *, with_json: bool = False) -> None:
+    """Print that the preflight passed. Raises Refusal if there are findings.
+
+    `with_json` also prints the result for `etcd-cluster preflight`.
+    """
+    details = listed([*ownership.running_etcd(subject), *findings]) if findings else _facts(subject)
+    if with_json:
+        print_json({"passed": not findings, "details": details, "warnings": warnings()})
     if findings:
-        name = subject.options.name or "a member"
-        text = listed([*ownership.running_etcd(subject), *findings])
         refuse(
             Text(
-                "preflight failed for {name}; {heading}{text}",
-                name=name,
-                heading=HEADING,
-                text=text,
+                "preflight failed for {name}; no changes were made:{details}",
+                name=subject.options.name or "a member",
+                details=details,
             )
         )
+    say(f"{_prefix(subject)}preflight passed (" + details + ")")
+
+
+def _facts(subject: Subject) -> str:
     free = host.free_mib(host.existing_parent(subject.real))
     facts = f"{host.architecture()}, {free} MiB free"
     if round_trips := latency.measure(subject.options):
         facts += f", round trips up to {max(round_trips.values()):.1f} ms"
-    say(f"{_prefix(subject)}preflight passed ({facts})")
+    return facts
 
 
 def subjects(options: PreflightOptions) -> list[PreflightOptions]:

@@ -85,7 +85,7 @@ class PigstyOptions(RemovableOptions):
 
 
 class PreflightOptions(VersionOptions, DataOptions):
-    """The options of `preflight`."""
+    """The instance that `preflight` and `claim` check a machine for."""
 
     address: Annotated[str, "the IP address of the member"] = ""
     listen_address: Annotated[str, "a further IP address to listen on"] = ""
@@ -109,6 +109,12 @@ class PreflightOptions(VersionOptions, DataOptions):
     def replace(self, **changes: object) -> PreflightOptions:
         """A copy with other values."""
         return type(self)(**{**vars(self), **changes})
+
+
+class PreflightCommandOptions(PreflightOptions):
+    """The options of `preflight`."""
+
+    json: Annotated[bool, "also print the result as JSON"] = False
 
 
 class ClaimOptions(PreflightOptions):

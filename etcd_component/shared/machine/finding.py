@@ -12,9 +12,6 @@ if TYPE_CHECKING:
 
     from etcd_component.advice.remedy import Remedy
 
-HEADING = "no changes were made:"
-"""Precedes the findings of a refusal; `etcd-cluster preflight` shows what follows."""
-
 
 @dataclass(frozen=True)
 class Finding:

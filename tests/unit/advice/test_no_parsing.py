@@ -45,7 +45,6 @@ ANY_WORDING = {
 }
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
-    "cli/preflight.py:_check": "relays the output of `etcd-node preflight` without its heading",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }

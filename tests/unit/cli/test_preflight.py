@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import json
 import shlex
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.advice.remedy import Remedy
+from etcd_component.agent.preflight import command as on_node
 from etcd_component.cli import preflight
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.finding import Finding
 
 _PULUMI = """#!/bin/sh
 case "$1 $2" in
@@ -33,13 +39,11 @@ exit "$(cat {directory}/$host.status)"
 """
 _KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----\n"
 URN = "urn:pulumi:prod::etcd::etcd-component:index"
-PASSED = "etcd-1: preflight passed (amd64, 9000 MiB free)\n"
+PASSED = '{"passed": true, "details": "amd64, 9000 MiB free", "warnings": []}\n'
 PROOF = "etcd-1: preflight passed (amd64, 9000 MiB free) [etcd-node preflight done]\n"
-PROBLEMS = """\
-etcd-node: preflight failed for etcd-2; no changes were made:
+PROBLEMS = """
   - the peer port 2380 is in use by `perl` (process 7). Fix: stop it.
-  - /opt is mounted with noexec. Fix: mount it without.
-"""
+  - /opt is mounted with noexec. Fix: mount it without."""
 
 OWN = "etcd-component:index"
 
@@ -156,7 +160,12 @@ def test_preflight_after_an_interrupted_first_update_uses_its_owner(stack: Stack
 def test_all_problems_of_a_node_are_reported_and_the_status_is_1(
     stack: Stack, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    stack.answer("10.0.0.2", "warning: etcd-2: the disk is slow\n", PROBLEMS, 1)
+    result = {
+        "passed": False,
+        "details": PROBLEMS,
+        "warnings": ["warning: etcd-2: the disk is slow"],
+    }
+    stack.answer("10.0.0.2", json.dumps(result), "etcd-node: in any words", 1)
     status, output = run(monkeypatch, capsys)
     assert status == 1
     assert "etcd-1 (10.0.0.1): preflight passed" in output
@@ -269,3 +278,24 @@ def test_a_node_that_takes_no_upload_has_not_passed(stack, capsys):
     stack.answer("10.0.0.1", json.dumps({"home": "it is full", "cure": "free space", "sftp": ""}))
     assert preflight.run("prod") == 1
     assert "because it is full. Fix: free space; or log in as" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("findings", "expected"),
+    [
+        ([], "preflight passed (amd64)"),
+        (
+            [Finding("it is full", Remedy("free it"))],
+            "preflight failed:\n  - it is full. Fix: free it.",
+        ),
+    ],
+)
+def test_the_result_that_the_agent_prints_is_shown(stack, monkeypatch, capsys, findings, expected):
+    monkeypatch.setattr(on_node, "_facts", lambda _: "amd64")
+    monkeypatch.setattr(on_node.ownership, "running_etcd", lambda _: ())
+    with suppress(Refusal):
+        on_node.conclude(Mock(), findings, with_json=True)
+    stack.answer("10.0.0.1", capsys.readouterr().out + PROOF, status=len(findings))
+    assert preflight.run("prod") == len(findings)
+    assert stack.command("10.0.0.1")[-1] == "--json"
+    assert f"etcd-1 (10.0.0.1): {expected}\n" in capsys.readouterr().out

@@ -10,7 +10,7 @@ from dev.walk.invariants import Violation
 from dev.walk.model import Cluster
 from dev.walk.walker import Walker
 from etcd_component.agent.decide.claiming import foreign_data
-from etcd_component.shared.machine.finding import HEADING, listed
+from etcd_component.shared.machine.finding import listed
 
 CLUSTER = Cluster({}, {"etcd_cluster": "etcd"}).adding(0, 3)
 DATA = {
@@ -30,7 +30,7 @@ def site_with(*occupied):
 def refused(name, *, has_member=True):
     record = {"name": "etcd-9", "cluster": "etcd", "owner": "former", "left": "2026-01-01"}
     finding = foreign_data(record, has_member=has_member, real="/data/etcd", owner="new")
-    return f"etcd-node: preflight failed for {name}; {HEADING}{listed([finding])}\n"
+    return f"etcd-node: preflight failed for {name}; no changes were made:{listed([finding])}\n"
 
 
 @pytest.mark.parametrize("file", sorted(KEPT))
