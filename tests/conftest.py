@@ -35,6 +35,10 @@ os.environ.setdefault("GOGC", "400")
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 pytest_plugins = ["tests.features"]
+# Failed assertions in helper modules then show their values, as those in tests do.
+pytest.register_assert_rewrite(
+    "tests.backup", "tests.live", "tests.monitoring", "tests.node", "tests.scripts", "tests.unit"
+)
 
 TESTS = Path(__file__).parent
 collect_ignore = ["vm"]

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.rbac import access
-from tests.backup.test_restored_data import LOGIN, programs, serving
+from tests.backup.local_etcd import LOGIN, programs, serving
 
 __all__ = ["programs"]
 

@@ -9,7 +9,7 @@ import pytest
 from etcd_component.agent.backup import show
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
-from tests.backup.test_s3 import QUICK, bucket, intercepted, opened, source, unfinished_uploads
+from tests.backup.s3_stores import QUICK, bucket, intercepted, opened, source, unfinished_uploads
 from tests.cloud import TOKEN, Role, serving
 from tests.loopback import only_loopback
 

@@ -14,7 +14,7 @@ from etcd_component.model import Instance
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.mirror import Address, DownloadFailed
 from etcd_component.shared.io.proxy import Proxy
-from tests.backup.test_s3 import bucket, opened, source
+from tests.backup.s3_stores import bucket, opened, source
 from tests.cloud import Role, serving
 from tests.loopback import only_loopback
 from tests.ports import free_port

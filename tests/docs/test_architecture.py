@@ -10,7 +10,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
-from tests.docs.test_docs import ROOT
+from tests.docs.pages import ROOT
 
 PAGE = (ROOT / "docs/contributing/architecture.md").read_text()
 SECTION = PAGE.partition("## Resources and their commands")[2].partition("\n## ")[0]

@@ -6,7 +6,7 @@ import shlex
 import pytest
 
 from etcd_component.cli.arguments import COMMANDS, parse
-from tests.docs.test_docs import PAGES, ROOT, sources
+from tests.docs.pages import PAGES, ROOT, sources
 
 REFERENCE = ROOT / "docs/reference/command-line.md"
 MESSAGES = sources() + "".join(file.read_text() for file in ROOT.glob("etcd_component/**/*.yml"))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -20,11 +19,10 @@ from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import Instance, Monitor, Settings, releases
 from etcd_component.model.errors import InvalidValue
+from tests.docs.pages import PAGES, ROOT, sources
 from tests.unit.recording import cluster, node, recorded
-from tests.unit.test_layers import FLOOR
+from tests.unit.source_code import FLOOR
 
-ROOT = Path(__file__).parents[2]
-PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 CONFIGURATION = (ROOT / "docs/reference/configuration.md").read_text()
 LEVELS = {"cluster": Level.CLUSTER, "host": Level.INSTANCE, "both": Level.EITHER}
 
@@ -198,14 +196,6 @@ def test_the_architecture_page_has_every_folder_with_its_layer() -> None:
     page = (ROOT / "docs/contributing/architecture.md").read_text()
     documented = re.findall(r"^\| (\d) \| `(\w+)`", page, re.MULTILINE)
     assert {name: int(layer) - 1 for layer, name in documented} == FLOOR
-
-
-@functools.cache
-def sources() -> str:
-    """The source code, with string literals that span several lines joined."""
-    files = ROOT.glob("etcd_component/**/*.py")
-    text = "\n".join(file.read_text() for file in files)
-    return re.sub(r'"\s*\n\s*f?"', "", text)
 
 
 def test_every_page_that_a_message_mentions_exists() -> None:

@@ -3,7 +3,7 @@
 import re
 
 from etcd_component.advice.clients import FIXED_PATRONI
-from tests.docs.test_docs import ROOT
+from tests.docs.pages import ROOT
 
 PAGE = (ROOT / "docs/clients/patroni.md").read_text()
 

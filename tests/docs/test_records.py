@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.docs.test_docs import ROOT
+from tests.docs.pages import ROOT
 
 
 def test_the_readme_links_to_the_logs_that_contain_secrets() -> None:

@@ -9,7 +9,7 @@ from etcd_component.cli.arguments import COMMANDS
 from etcd_component.manual import pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
-from tests.docs.test_docs import sources
+from tests.docs.pages import sources
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
 """They have the address to which alerts link, and describe the setting for it."""

@@ -15,3 +15,6 @@ def edits_for_certificate_logins():
         yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
         for cell in re.findall(r"^\| \d \| (.*?) \|", table, re.MULTILINE)
     ]
+
+
+CERT_LOGIN_EDITS = edits_for_certificate_logins()

@@ -3,9 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 from dev.driver.stack import Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST
+
+NODES = range(FIRST, FIRST + 3)
+NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
 
 def names(*seqs: int) -> list[str]:
@@ -31,3 +36,9 @@ def write_hosts(
     }
     group_variables = {"etcd_cluster": "etcd", **variables}
     stack.write({"inventory": {"etcd": {"hosts": addressed, "vars": group_variables}}})
+
+
+def group(name: str, addresses: list[str], **variables: Any) -> dict[str, Any]:
+    """A cluster of an inventory."""
+    hosts = {address: {"etcd_seq": seq} for seq, address in enumerate(addresses, start=1)}
+    return {"hosts": hosts, "vars": {"etcd_cluster": name, **variables}}

@@ -52,3 +52,8 @@ def leader_and_replica(pair: Pair) -> tuple[str, str]:
     assert leader is not None
     (replica,) = names - {leader}
     return leader, replica
+
+
+def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
+    """Role, start and timeline of each PostgreSQL; a demotion or a promotion changes them."""
+    return [(member.role, member.started, member.timeline) for member in pair.members()]

@@ -10,6 +10,7 @@ The pages of `TASKS` follow. A comment before a code block says what the block i
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import shutil
@@ -18,7 +19,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from dev.driver.stack import CHECKOUT
+from dev.driver.stack import CHECKOUT, engine_environment
+from dev.lab import Lab
 
 TASKS = (
     "docs/operations/change-a-setting.md",
@@ -138,3 +140,27 @@ def missing_output(todo: list[Step], printed: str) -> list[str]:
 
 def _masked(line: str) -> str:
     return _VARIES.sub("N", " ".join(line.split()))
+
+
+def user_environment(lab: Lab, home: Path, client: Path) -> dict[str, str]:
+    """The environment of a user with the lab's SSH key, a mirror for etcd, and a passphrase."""
+    ssh = home / ".ssh"
+    ssh.mkdir(parents=True, mode=0o700)
+    shutil.copy(lab.private_key, ssh / "id_ed25519")
+    site = home / "site.yaml"
+    site.write_text(
+        f"archiveUrl: {lab.archive_url!r}\nchecksumsFile: {str(lab.home / 'SHA256SUMS')!r}\n"
+    )
+    own_home = Path.home()
+    return {
+        **engine_environment(),
+        "HOME": str(home),
+        "ETCD_SITE": str(site),
+        "PATH": f"{os.environ['PATH']}:{client}",
+        "PULUMI_CONFIG_PASSPHRASE": "correct horse battery staple",
+        "PULUMI_SKIP_CONFIRMATIONS": "true",
+        # Builds and downloads of this machine are reused.
+        "PULUMI_ETCD_CACHE": os.environ.get("PULUMI_ETCD_CACHE")
+        or str(own_home / ".cache" / "pulumi-etcd"),
+        "UV_CACHE_DIR": str(own_home / ".cache" / "uv"),
+    }

@@ -1,11 +1,19 @@
-"""Record what the program of a release stores."""
+"""The cluster that tests create with a release, and the recording of what its program stores."""
 
 import json
 import os
 import re
 
+from dev.clients.etcdctl import served_certificate
 from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
-from dev.nodes.inspection import FIRST, shell
+from dev.nodes.inspection import FIRST, processes, shell
+
+CLIENTS = {
+    "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
+    "pg-old": {"kind": "patroni", "prefix": "/pg/old/"},
+}
+SETTINGS = {"etcd_backup": True, "etcd_clients": CLIENTS, "etcd_rm_pkg": True}
+CREDENTIALS = ("ca_cert", "client_cert", "client_key", "root_password", "clients", "user_passwords")
 
 _NODE_FILES = (
     "find /etc/etcd /etc/systemd/system/etcd* /var/lib/etcd-node /var/backups/etcd /data/etcd"
@@ -49,3 +57,9 @@ def record(stack, release, monitor=None):
         text = re.sub(r'(?m)^( *(?:"\w+": )?").{8000,}"', r'\1omitted"', text)
         text = text.replace(f"{lab.naming.subnet}.", COMMITTED_SUBNET)
         (directory / name).write_text(text.replace(stack.name, "test") + "\n")
+
+
+def identity(nodes, stack):
+    """What an upgrade must leave as it is, in a cluster of three."""
+    certificates = [served_certificate(nodes.address(position)) for position in range(3)]
+    return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]

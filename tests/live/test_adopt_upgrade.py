@@ -14,9 +14,9 @@ from etcd_component.etcd_api import minors
 from etcd_component.model import releases
 from tests import debian_etcd
 from tests.debian_etcd import Debian
-from tests.live.test_lost_state import words
+from tests.live.runs import words
+from tests.node.adoption import inspect
 from tests.node.members import eventually
-from tests.node.test_inspect import inspect
 
 pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
 

@@ -10,19 +10,13 @@ from dev.clients.writer import LIGHT, Writer
 from dev.nodes import foreign
 from dev.nodes.inspection import processes
 from etcd_component.etcd_api.errors import ApiError
+from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 
 AUTH_IS_OFF = "authentication is off, so any client with a certificate has full access"
-
-
-def described(former, count=3, **variables):
-    """The inventory of the former cluster, with a node for each of `count` members."""
-    shared = [*map(former.member_name, former.seqs), *map(former.address, former.seqs)]
-    own = {"etcd_data": former.data_dir, "etcd_ca_cert": former.ca_cert, "etcd_cert_names": shared}
-    return inventory(former.lab, count, **own, **variables)
 
 
 def programs(former):

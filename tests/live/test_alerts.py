@@ -9,41 +9,23 @@ import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
 from dev.clients.gateway import Member
-from dev.clients.monitor import Labels, MonitorClient, shorten_intervals
+from dev.clients.monitor import MonitorClient, shorten_intervals
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import shell
 from dev.nodes.machine_faults import slow_disk
 from etcd_component.etcd_api.errors import ApiError
+from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, Firing, firing
 from tests.live.conftest import Connect, inventory
 
 pytestmark = pytest.mark.feature("monitoring")
 
-Firing = set[tuple[str, str]]
 
-MEMBER_DOWN: Firing = {("EtcdServerDown", "etcd-3"), ("EtcdNoFailureTolerance", "etcd-3")}
 NO_SPACE = {"EtcdAlarmNospace", "EtcdQuotaFull"}
 """Raised for any member: when one is out of space, all reject writes, whatever their own usage."""
 
 EXPIRING: Firing = {("EtcdCertificateExpiresNow", f"etcd-{seq}") for seq in (1, 2, 3)}
 SLOW_DISK: Firing = {("EtcdWalFsyncSlow", "etcd-2")}
-
-NO_DELAYS = """
-cd /etc/etcd-monitor/rules
-sed -i 's/^ *for: .*//; s/\\[2m\\]/[1m]/' alerting.yml
-"""
-"""Removes the delays of the alerts, which the tests of the rules cover."""
-
-FIRING = 'ALERTS{alertstate="firing"}'
-
-
-def firing(series: dict[Labels, float]) -> Firing:
-    """The firing alerts, each with its instance."""
-    alerts = [dict(labels) for labels in series]
-    assert all(
-        alert["cls"] == "etcd" and alert["job"] == "etcd" and alert["ip"] for alert in alerts
-    )
-    return {(alert["alertname"], alert["ins"]) for alert in alerts}
 
 
 def names(alerts: Firing) -> set[str]:

@@ -17,9 +17,9 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.backup.s3_server import S3Server
 from tests.live.conftest import Connect, inventory
+from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
-from tests.live.test_restore import keys
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 
 pytestmark = pytest.mark.feature("backup")
 

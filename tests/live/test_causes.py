@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.machine_faults import hanging_disk, hanging_program, no_inodes, slow_disk
 from tests.live.conftest import inventory
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("status", "disks")

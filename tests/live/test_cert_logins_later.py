@@ -4,31 +4,30 @@ import pytest
 
 from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, processes, shell
-from tests.live.conftest import inventory
-from tests.live.documented_edits import edits_for_certificate_logins
-from tests.live.test_cert_logins import (
+from tests.live.adoptions import inspected
+from tests.live.cert_logins import (
     TOOL,
     assert_cannot_connect,
     assert_needs_its_password,
     assert_only_the_tool_logs_in,
-    client_of,  # noqa: F401 - a fixture
+    client_of,
     mixed_cluster,
 )
-from tests.live.test_lost_state import inspected, words
-from tests.live.test_patroni import (
+from tests.live.conftest import inventory
+from tests.live.data import back_up
+from tests.live.documented_edits import CERT_LOGIN_EDITS
+from tests.live.patroni_pair import (
     CLIENTS,
     install_client_files,
     leader_and_replica,
-    pair,  # noqa: F401 - a fixture
+    pair,
     switch_over,
 )
-from tests.live.test_restore import back_up
+from tests.live.runs import words
+
+__all__ = ["client_of", "pair"]
 
 pytestmark = [pytest.mark.feature("cert-logins"), pytest.mark.slow]
-
-# ruff: noqa: F811 - imported fixtures are arguments
-
-EDITS = edits_for_certificate_logins()
 
 
 @pytest.mark.parametrize("version", VERSIONS[1:])
@@ -49,7 +48,7 @@ def test_existing_cluster_gets_them_under_patroni(pair, nodes, project, client_o
     pair.start()
     leader, replica = leader_and_replica(pair)
     named = client_of(stack, "pg-main")
-    *rotation, last = EDITS
+    *rotation, last = CERT_LOGIN_EDITS
 
     with pair.without_failover("the way to logins by certificate"):
         for edit in rotation:
@@ -126,13 +125,13 @@ def test_restore_revives_no_revoked_or_replaced_login(nodes, project, client_of)
 def test_node_refuses_the_former_ca_whatever_the_state_says(nodes, project, client_of, tmp_path):
     stack = project.stack(inventory(nodes, 1, etcd_clients=CLIENTS))
     stack.up()
-    states = [str(tmp_path / f"state-{number}") for number in range(len(EDITS))]
+    states = [str(tmp_path / f"state-{number}") for number in range(len(CERT_LOGIN_EDITS))]
     bundle = "/etc/etcd/etcd/pki/ca.crt"
-    for edit, state in zip(EDITS, states, strict=True):
-        if edit is EDITS[1]:
+    for edit, state in zip(CERT_LOGIN_EDITS, states, strict=True):
+        if edit is CERT_LOGIN_EDITS[1]:
             named = client_of(stack, "pg-main")
             shell(nodes, FIRST, f"cp {bundle} /srv/etcd-both")
-        if edit is EDITS[-1]:
+        if edit is CERT_LOGIN_EDITS[-1]:
             shell(nodes, FIRST, f"cp /srv/etcd-both {bundle}")
             stack.edit(**edit)
             assert "this member would have etcd_cert_logins" in words(stack.up(check=False))
@@ -144,7 +143,7 @@ def test_node_refuses_the_former_ca_whatever_the_state_says(nodes, project, clie
     newest = stack.config
 
     stack.pulumi("stack", "import", "--file", states[0])
-    stack.edit(**EDITS[0] | EDITS[1], etcd_repair=0)
+    stack.edit(**CERT_LOGIN_EDITS[0] | CERT_LOGIN_EDITS[1], etcd_repair=0)
     assert "import the newest one" in words(stack.up(check=False))
     shell(nodes, FIRST, "systemctl restart etcd")
     assert_cannot_connect(named, ETCDCTL_USER=None, ETCDCTL_PASSWORD=None)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,7 +13,10 @@ from dev.authority import Authority, unlocked
 from dev.clients.etcdctl import served_certificate
 from dev.clients.writer import LIGHT, Writer
 from dev.nodes.inspection import processes
+from tests.live.certificates import signers, with_copied_files
 from tests.live.conftest import inventory
+from tests.live.hosts import NAMES
+from tests.live.runs import rejection
 
 pytestmark = pytest.mark.feature("certificates")
 
@@ -24,8 +26,6 @@ if TYPE_CHECKING:
     from dev.driver.stack import Project, Stack
     from dev.lab import Lab
     from tests.live.conftest import Connect
-
-NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
 
 def serials(lab: Lab, count: int) -> set[int]:
@@ -45,32 +45,6 @@ def keys(lab: Lab, count: int) -> set[bytes]:
     form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     served = (served_certificate(lab.address(position)) for position in range(count))
     return {certificate.public_key().public_bytes(*form) for certificate in served}
-
-
-def signers(lab: Lab, count: int) -> set[str]:
-    """Names of the CAs that signed the served certificates."""
-    issuers = (served_certificate(lab.address(position)).issuer for position in range(count))
-    return {issuer.rfc4514_string().split("CN=")[1].split(",")[0] for issuer in issuers}
-
-
-def with_copied_files(client: EtcdctlClient, directory: Path) -> EtcdctlClient:
-    """The same client with copies of its certificates, which later updates do not replace."""
-    directory.mkdir()
-    copies = {}
-    for name in ("ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY"):
-        copies[name] = str(directory / name)
-        Path(copies[name]).write_bytes(Path(client.environment[name]).read_bytes())
-    return replace(client, environment=client.environment | copies)
-
-
-def rejection(stack: Stack, **variables: object) -> str:
-    """The output of a preview that rejects this edit. The edit is undone."""
-    before = stack.config
-    stack.edit(**variables)
-    outcome = stack.preview(check=False)
-    stack.write(before)
-    assert outcome.status != 0, outcome.text
-    return outcome.text
 
 
 def up_while_writing(stack: Stack, client: EtcdctlClient) -> Outcome:

@@ -10,31 +10,17 @@ from dataclasses import replace
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.clients.gateway import Member, encoded
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
-from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import Connect, inventory
-from tests.live.test_status import read_status
+from tests.live.hosts import NODES
+from tests.live.space import fill
+from tests.live.status import read_status
+from tests.node.defragmentation import JOURNAL, absences_in
 from tests.node.members import eventually, in_parallel
-from tests.node.test_defrag import JOURNAL
-from tests.node.test_turns import absences_in
 
 pytestmark = pytest.mark.feature("defrag")
-
-NODES = range(FIRST, FIRST + 3)
-
-
-def fill(client: EtcdctlClient, key: str = "blob") -> None:
-    """Write until the quota is reached; `key` may contain `{}` for a number."""
-    access = client.access()
-    member = Member(access.urls[0], access)
-    access.renew("", member)
-    value = encoded("x" * 30_000)
-    bodies = ({"key": encoded(key.format(number)), "value": value} for number in range(2000))
-    with pytest.raises(ApiError, match="space exceeded"):
-        list(map(member.call, ["kv/put"] * 2000, bodies))
 
 
 def is_disarmed(client: EtcdctlClient) -> bool:

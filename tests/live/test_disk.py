@@ -12,34 +12,16 @@ from dev.clients.gateway import fill
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
-from dev.walk.machine import LOOP_DEVICES
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import Connect
 from tests.live.hosts import names
-from tests.live.test_status import read_status
+from tests.live.space import FILL, SMALL_DISK
+from tests.live.status import read_status
 from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("disks")
 
 NUMBERS = range(FIRST, FIRST + 3)
-DIRECTORIES = "/data /var/backups/etcd /var/lib/etcd-node"
-SMALL_DISK = f"""set -e
-{LOOP_DEVICES}
-truncate -s 800M /small.img
-mkfs.ext4 -q -m 0 /small.img
-mkdir /small
-mount -o loop /small.img /small
-systemctl stop etcd_backup.timer etcd_backup.service etcd
-for directory in {DIRECTORIES}; do
-  cp -a --parents $directory /small
-  find $directory -mindepth 1 -delete
-  mount --bind /small$directory $directory
-done
-systemctl start --no-block etcd
-"""
-"""Without reserved blocks, so that root finds it as full as etcd does."""
-FILL = """fallocate -l $(df -B1 --output=avail /small | tail -n 1) /small/full
-head -c 64M /dev/zero >>/small/full"""
 
 
 def on_all(nodes: Lab, script: str, *, check: bool = True) -> list[str]:

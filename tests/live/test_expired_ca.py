@@ -12,8 +12,10 @@ from dev.authority import Authority, unlocked
 from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.state.values import revealed
 from tests.expiry import redated
+from tests.live.certificates import signers, with_copied_files
 from tests.live.conftest import inventory
-from tests.live.test_certificates import NAMES, rejection, signers, with_copied_files
+from tests.live.hosts import NAMES
+from tests.live.runs import rejection
 
 pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
 

@@ -1,13 +1,11 @@
 """The closing Fix of the status works as it is printed."""
 
-import subprocess
-
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.test_defrag import fill
-from tests.live.test_status import read_status
+from tests.live.space import fill
+from tests.live.status import read_status, type_in
 from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("status")
@@ -16,12 +14,6 @@ pytestmark = pytest.mark.feature("status")
 def closing(stack):
     print(text := stack.status().text)
     return text.partition("\nFix:")[2]
-
-
-def type_in(stack, line, etcdctl):
-    environment = stack.project.environment | stack.environment
-    environment["PATH"] = f"{etcdctl.parent}:{environment['PATH']}"
-    subprocess.run(["sh", "-c", line], cwd=stack.project.program, env=environment, check=True)
 
 
 @pytest.mark.slow

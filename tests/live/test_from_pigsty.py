@@ -17,8 +17,8 @@ from dev.lab import Lab
 from dev.nodes import foreign
 from dev.nodes.inspection import traces
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
+from tests.live.patroni_pair import pair
 from tests.live.readme import Step, follow, steps
-from tests.live.test_patroni import pair
 
 pytestmark = pytest.mark.feature("adoption")
 

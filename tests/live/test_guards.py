@@ -10,44 +10,13 @@ from dev.driver.quick import REAL_EXPORT
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.test_options import up
+from tests.live.runs import assert_refused, destroy, up, without_review
+
+__all__ = ["without_review"]
 
 pytestmark = pytest.mark.feature("guards")
 
-PROGRAM = """
-import json, os, pulumi
-from etcd_component import EtcdCluster, by_cluster, load
-from etcd_component.resources.review import UpdateReview
-
-UpdateReview._refuse = lambda _: None
-(model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters
-options = json.loads(os.environ.get("OPTIONS", "{}"))
-if options.get("parent"):
-    options["parent"] = pulumi.ComponentResource("my:index:Site", "site")
-cluster = EtcdCluster(model.name, model, pulumi.ResourceOptions(**options))
-for name, value in by_cluster({model.name: cluster.outputs}).items():
-    pulumi.export(name, value)
-"""
 SETTINGS = {"etcd_backup": True, "etcd_clients": {"pg": {"kind": "patroni", "prefix": "/pg/"}}}
-
-
-@pytest.fixture
-def without_review(project):
-    main = project.program / "__main__.py"
-    text = main.read_text()
-    main.write_text(PROGRAM)
-    yield
-    main.write_text(text)
-
-
-def destroy(stack, *argv):
-    return stack.pulumi("destroy", "--yes", "--skip-preview", *argv, check=False)
-
-
-def assert_refused(outcome, reason):
-    assert outcome.status != 0, outcome.text
-    assert reason in outcome.text, outcome.text
-    assert "Traceback" not in outcome.text, outcome.text
 
 
 @pytest.mark.core

@@ -4,8 +4,9 @@ import pytest
 
 from dev.nodes import foreign
 from etcd_component.preview.changes.summary import NO_CHANGES
+from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
-from tests.live.test_lost_state import inspected, words
+from tests.live.runs import words
 
 pytestmark = pytest.mark.feature("adoption")
 

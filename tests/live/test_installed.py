@@ -13,7 +13,7 @@ from dev.driver import quick
 from dev.driver.run import SECONDS
 from dev.driver.stack import CHECKOUT, engine_environment
 from dev.nodes.inspection import FIRST, traces
-from tests.live.test_readme import user_environment
+from tests.live.readme import user_environment
 
 pytestmark = pytest.mark.feature("package")
 

@@ -10,10 +10,10 @@ from dev.clients.gateway import Member, encoded
 from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
+from tests.live.data import back_up
 from tests.live.kubernetes import ApiServer, program
-from tests.live.test_lost_state import words
-from tests.live.test_restore import back_up
-from tests.node.test_defrag import JOURNAL, spans_in
+from tests.live.runs import words
+from tests.node.defragmentation import JOURNAL, spans_in
 
 pytestmark = pytest.mark.feature("kubernetes")
 

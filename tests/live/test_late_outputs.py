@@ -6,7 +6,9 @@ from cryptography import x509
 from dev.clients.etcdctl import EtcdctlClient
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
-from tests.live.test_machines import UP, example  # noqa: F401 - a fixture
+from tests.live.machines_example import UP, example
+
+__all__ = ["example"]
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 
@@ -25,7 +27,7 @@ ARGUMENTS = """nodes=nodes,
 """
 
 
-def test_plans_with_outputs_that_may_change(example, nodes, etcdctl):  # noqa: F811
+def test_plans_with_outputs_that_may_change(example, nodes, etcdctl):
     main = example.project.program / "__main__.py"
     text = main.read_text().replace("nodes = []\n", LATE).replace("nodes=nodes,\n", ARGUMENTS)
     text = text.replace(

@@ -6,7 +6,6 @@ import contextlib
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -14,7 +13,9 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, shell, traces
+from tests.live.certificates import assert_two_clusters
 from tests.live.conftest import Connect
+from tests.live.hosts import group
 
 pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 
@@ -22,12 +23,6 @@ pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 def client_of(stack: Stack, name: str, etcdctl: Path) -> EtcdctlClient:
     """A client of one of the stack's clusters."""
     return EtcdctlClient(stack.client_environment(name), etcdctl)
-
-
-def group(name: str, addresses: list[str], **variables: Any) -> dict[str, Any]:
-    """A cluster of an inventory."""
-    hosts = {address: {"etcd_seq": seq} for seq, address in enumerate(addresses, start=1)}
-    return {"hosts": hosts, "vars": {"etcd_cluster": name, **variables}}
 
 
 @pytest.mark.feature("several-clusters")
@@ -62,16 +57,6 @@ def test_two_clusters_on_the_same_nodes_are_independent(
     connect(stack).assert_one_healthy_cluster("other-1", "other-2")
     stack.destroy()
     assert [trace for trace in traces(nodes, FIRST) if trace != "/opt/etcd"] == []
-
-
-def assert_two_clusters(first: EtcdctlClient, second: EtcdctlClient) -> None:
-    """IDs and passwords differ, and the second cluster rejects clients of the first."""
-    assert not first.cluster_ids() & second.cluster_ids()
-    assert first.environment["ETCDCTL_PASSWORD"] != second.environment["ETCDCTL_PASSWORD"]
-    crossed = EtcdctlClient(
-        first.environment | {"ETCDCTL_ENDPOINTS": second.endpoints[0]}, first.program
-    )
-    assert crossed.run("get", "probe").returncode != 0
 
 
 @contextlib.contextmanager

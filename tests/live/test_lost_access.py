@@ -10,17 +10,14 @@ import pytest
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
-from tests.live.test_cert_logins import (
-    TOOL,
-    assert_cannot_connect,
-    client_of,  # noqa: F401 - a fixture
-)
-from tests.live.test_lost_state import words
+from tests.live.runs import words
+
+__all__ = ["client_of"]
 
 pytestmark = [pytest.mark.feature("revocation"), pytest.mark.slow]
 
-# ruff: noqa: F811 - imported fixtures are arguments
 
 WITH_PASSWORD = TOOL | {"login": "password"}
 

@@ -11,16 +11,12 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, processes, shell, traces
 from tests.live.conftest import Connect, inventory
+from tests.live.data import WIPE
 from tests.live.hosts import names
-from tests.live.test_status import apply_edits, read_status
+from tests.live.status import apply_edits, read_status
 
 pytestmark = pytest.mark.feature("lost-members", "destroy")
 
-WIPE = (
-    "systemctl disable -q --now etcd etcd_fence; rm -rf /etc/etcd /data /opt/etcd /run/etcd-node"
-    " /usr/local/sbin/etcd* /etc/systemd/system/etcd*; systemctl daemon-reload;"
-    " userdel etcd"
-)
 CORRUPT = (
     "systemctl stop etcd; for page in $(seq 2 200); do printf '\\377\\376\\375\\374' |"
     " dd of=/data/etcd/member/snap/db bs=1 seek=$((page * 512)) conv=notrunc status=none"

@@ -1,43 +1,22 @@
 """A new stack adopts a cluster whose state is lost, from what `etcd-cluster inspect` prints."""
 
 import re
-import subprocess
-import sys
 
 import pytest
-import yaml
 
 from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
+from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
+from tests.live.data import back_up, keys
 from tests.live.hosts import names
-from tests.live.test_restore import back_up, keys
+from tests.live.runs import words
 
 pytestmark = pytest.mark.feature("lost-state")
 
 APP = {"kind": "generic", "prefix": "/app/"}
 ETC = "/etc/etcd/etcd"
-
-
-def inspected(project, size):
-    """The configuration of a stack with the printed inventory, and that text."""
-    hosts = [project.lab.address(position) for position in range(size)]
-    done = subprocess.run(
-        [sys.executable, "-m", "etcd_component", "inspect", *hosts],
-        cwd=project.program,
-        env=project.environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    project.new_file("inspect").write_text(done.stdout + done.stderr)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return {"inventory": yaml.safe_load(done.stdout)}, done.stdout
-
-
-def words(outcome):
-    return " ".join(outcome.text.split())
 
 
 def adopt_with_client(project, password):

@@ -11,7 +11,7 @@ from dev.nodes.inspection import FIRST, shell
 from etcd_component.state import last_update
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 from tests.unit.exported import record_of
 
 pytestmark = pytest.mark.feature("members")

@@ -7,8 +7,8 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from dev.walk.machine import LOOP_DEVICES
 from tests.live.conftest import inventory
+from tests.live.data import back_up, keys
 from tests.live.hosts import names
-from tests.live.test_restore import back_up, keys
 
 pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
 

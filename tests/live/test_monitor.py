@@ -15,8 +15,8 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.monitor import NUMBER
 from dev.nodes.inspection import process, processes, shell
+from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 from tests.live.conftest import inventory
-from tests.live.test_alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 
 pytestmark = pytest.mark.feature("monitoring")
 

@@ -15,9 +15,8 @@ from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
 from dev.nodes.inspection import shell
 from tests import debian_etcd
 from tests.dependents import follow_fixes
-from tests.live.readme import Step, copy_checkout, follow, steps
-from tests.live.test_patroni import pair, postgres_processes
-from tests.live.test_readme import user_environment
+from tests.live.patroni_pair import pair, postgres_processes
+from tests.live.readme import Step, copy_checkout, follow, steps, user_environment
 
 pytestmark = pytest.mark.feature("patroni-move")
 

@@ -6,7 +6,7 @@ from dev.nodes import network_faults as faults
 from dev.nodes.inspection import FIRST, processes
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 

@@ -5,8 +5,9 @@ import pytest
 from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
+from tests.live.hosts import NODES
 from tests.live.readme import script, steps
-from tests.live.test_defrag import NODES, fill
+from tests.live.space import fill
 
 pytestmark = pytest.mark.feature("on-call")
 

@@ -5,20 +5,17 @@ from __future__ import annotations
 import pytest
 
 from dev.driver.run import Outcome
-from dev.driver.stack import CHECKOUT, Project, Stack
+from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, processes
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.readme import steps
+from tests.live.runs import up
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 HEADING = "## Partial updates"
-
-
-def up(stack: Stack, *argv: str) -> Outcome:
-    return stack.pulumi("up", "--yes", "--skip-preview", *argv, check=False)
 
 
 def test_target_and_replace_are_rejected_where_they_would_break_members(

@@ -4,13 +4,9 @@ import pytest
 
 from dev.pairs import cells
 from dev.pairs.runner import Runner
+from tests.live.sampled_pairs import SAMPLE
 
 pytestmark = [pytest.mark.feature("half-done"), pytest.mark.slow]
-
-SAMPLE = (
-    "created:upgrade@before-etcd-2-rollout:revert",
-    "created:downgrade@before-etcd-2-rollout+nospace-history:revert",
-)
 
 
 def test_sample_of_half_done_operations_ends_well(nodes, tmp_path):

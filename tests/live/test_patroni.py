@@ -21,6 +21,7 @@ from tests.live.patroni_pair import (
     install_client_files,
     leader_and_replica,
     pair,
+    postgres_processes,
     switch_over,
 )
 
@@ -145,11 +146,6 @@ def start_cluster_and_pair(project, pair, directory):
     pair.wait_for_vip_on(pair.leader)
     pair.sql("create table kept (text text); insert into kept values ('from the beginning')")
     return stack
-
-
-def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
-    """Role, start and timeline of each PostgreSQL; a demotion or a promotion changes them."""
-    return [(member.role, member.started, member.timeline) for member in pair.members()]
 
 
 def list_with_older_patroni(pair: Pair) -> str:

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
-from dev.lab import Lab
-from tests.live.readme import Step, copy_checkout, follow, pages, steps
+from tests.live.readme import Step, copy_checkout, follow, pages, steps, user_environment
 from tests.terminal import CTRL_C, converse
 
 pytestmark = pytest.mark.feature("quickstart")
@@ -133,27 +132,3 @@ def test_a_project_is_ready_once_its_nodes_reach_the_mirror(nodes, user, flag, f
     user.types(f"sed -i s,/wrong,, my-etcd/{file}")
     assert "The project is ready" in user.types(f"{init} --mirror {mirror}", UNLOCK)
     user.types("cd my-etcd; pulumi up", *UP)
-
-
-def user_environment(lab: Lab, home: Path, client: Path) -> dict[str, str]:
-    """The environment of a user with the lab's SSH key, a mirror for etcd, and a passphrase."""
-    ssh = home / ".ssh"
-    ssh.mkdir(parents=True, mode=0o700)
-    shutil.copy(lab.private_key, ssh / "id_ed25519")
-    site = home / "site.yaml"
-    site.write_text(
-        f"archiveUrl: {lab.archive_url!r}\nchecksumsFile: {str(lab.home / 'SHA256SUMS')!r}\n"
-    )
-    own_home = Path.home()
-    return {
-        **engine_environment(),
-        "HOME": str(home),
-        "ETCD_SITE": str(site),
-        "PATH": f"{os.environ['PATH']}:{client}",
-        "PULUMI_CONFIG_PASSPHRASE": "correct horse battery staple",
-        "PULUMI_SKIP_CONFIRMATIONS": "true",
-        # Builds and downloads of this machine are reused.
-        "PULUMI_ETCD_CACHE": os.environ.get("PULUMI_ETCD_CACHE")
-        or str(own_home / ".cache" / "pulumi-etcd"),
-        "UV_CACHE_DIR": str(own_home / ".cache" / "uv"),
-    }

@@ -5,20 +5,16 @@ import pytest
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
+from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
+from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
-from tests.live.release import record
-from tests.live.test_cert_logins import (
-    TOOL,
-    assert_cannot_connect,
-    client_of,  # noqa: F401 - a fixture
-)
-from tests.live.test_released import CLIENTS, SETTINGS, identity
-from tests.live.test_restore import back_up, keys
+from tests.live.release import CLIENTS, SETTINGS, identity, record
+
+__all__ = ["client_of"]
 
 pytestmark = pytest.mark.feature("release-0.5")
 
-# ruff: noqa: F811 - imported fixtures are arguments
 
 KEPT = {"pg-main": CLIENTS["pg-main"], "tool": TOOL}
 VARIABLES = SETTINGS | {"etcd_defrag": True, "etcd_cert_logins": True, "etcd_clients": KEPT}

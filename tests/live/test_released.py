@@ -4,31 +4,18 @@ import json
 
 import pytest
 
-from dev.clients.etcdctl import EtcdctlClient, served_certificate
+from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
 from etcd_component.cli.outputs import of_state
 from etcd_component.state.values import revealed
 from tests.live.conftest import inventory
+from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
-from tests.live.release import record
-from tests.live.test_restore import back_up, keys
+from tests.live.release import CLIENTS, SETTINGS, identity, record
 
 pytestmark = pytest.mark.feature("release-0.2")
-
-CLIENTS = {
-    "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
-    "pg-old": {"kind": "patroni", "prefix": "/pg/old/"},
-}
-SETTINGS = {"etcd_backup": True, "etcd_clients": CLIENTS, "etcd_rm_pkg": True}
-CREDENTIALS = ("ca_cert", "client_cert", "client_key", "root_password", "clients", "user_passwords")
-
-
-def identity(nodes, stack):
-    """What an upgrade must leave as it is, in a cluster of three."""
-    certificates = [served_certificate(nodes.address(position)) for position in range(3)]
-    return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
 
 
 @pytest.mark.core

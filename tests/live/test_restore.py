@@ -9,26 +9,19 @@ from pathlib import Path
 
 import pytest
 
-from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
+from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 
 pytestmark = pytest.mark.feature("restore")
 
 LOST: dict[str, object] = {"etcd_lost": True}
 BREAK = "systemctl stop etcd && rm -r /data/etcd/member/wal"
 """An update would restart a member that is merely stopped."""
-
-
-def back_up(nodes: Lab) -> str:
-    """Take a backup on the first node; return its name."""
-    stored = re.search(r"(\S+) is stored in local", shell(nodes, FIRST, "etcd-node backup"))
-    assert stored
-    return stored[1]
 
 
 def back_up_with_scope(nodes, client):
@@ -38,10 +31,6 @@ def back_up_with_scope(nodes, client):
     backup = back_up(nodes)
     client("del", "/pg/", "--prefix")
     return backup
-
-
-def keys(client: EtcdctlClient) -> list[str]:
-    return client("get", "/", "--prefix", "--keys-only").split()
 
 
 def revision(client):

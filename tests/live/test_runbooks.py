@@ -10,7 +10,7 @@ from dev.driver.stack import CHECKOUT
 from dev.lab import node
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.backups.backup_names import NAME
-from tests.live.test_disk import FILL, SMALL_DISK
+from tests.live.space import FILL, SMALL_DISK
 from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]

@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.cleaning import clean_nodes
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.test_status import read_status
+from tests.live.status import read_status
 
 pytestmark = pytest.mark.feature("lab")
 

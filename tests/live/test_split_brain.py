@@ -5,8 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.test_fix import type_in
-from tests.live.test_status import read_status
+from tests.live.status import read_status, type_in
 from tests.node.members import eventually
 from tests.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
 

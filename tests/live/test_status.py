@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import json
 import time
-from dataclasses import dataclass
-from typing import Any
 
 import pytest
 
@@ -13,47 +10,9 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
+from tests.live.status import apply_edits, read_status
 
 pytestmark = pytest.mark.feature("status")
-
-
-@dataclass(frozen=True)
-class StatusReport:
-    """The JSON output of `status`, with its exit status and duration."""
-
-    exit: int
-    seconds: float
-    document: dict[str, Any]
-
-    @property
-    def cluster(self) -> dict[str, Any]:
-        (cluster,) = self.document["clusters"]
-        assert isinstance(cluster, dict)
-        return cluster
-
-    @property
-    def findings(self) -> set[tuple[str, str]]:
-        """The member and the key of each finding."""
-        return {(finding["member"], finding["key"]) for finding in self.cluster["findings"]}
-
-
-def read_status(stack: Stack, *argv: str) -> StatusReport:
-    start = time.monotonic()
-    outcome = stack.status("--json", *argv)
-    return StatusReport(outcome.status, time.monotonic() - start, json.loads(outcome.text))
-
-
-def apply_edits(stack: Stack, report: StatusReport) -> None:
-    """Apply the edits that `status` suggests to the inventory."""
-    config = stack.config
-    hosts = config["inventory"]["etcd"]["hosts"]
-    for line in report.cluster["edits"]:
-        address, _, number = line.partition(":")
-        assignments = number.strip(" {}").split(", ")
-        hosts[address] = {
-            key: int(value) for key, value in (assignment.split(": ") for assignment in assignments)
-        }
-    stack.write(config)
 
 
 DRIFT = {

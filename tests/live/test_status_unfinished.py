@@ -8,9 +8,9 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.test_guards import assert_refused, destroy
-from tests.live.test_lost_data import WIPE
-from tests.live.test_status import StatusReport, apply_edits, read_status
+from tests.live.data import WIPE
+from tests.live.runs import assert_refused, destroy
+from tests.live.status import StatusReport, apply_edits, read_status
 from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("status", "half-done")

@@ -3,9 +3,9 @@
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
+from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
-from tests.live.test_cert_logins import TOOL, assert_cannot_connect, client_of
-from tests.live.test_lost_state import words
+from tests.live.runs import words
 
 pytestmark = [pytest.mark.feature("disks", "revocation"), pytest.mark.slow]
 

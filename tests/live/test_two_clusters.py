@@ -14,7 +14,8 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes
-from tests.live.test_layout import assert_two_clusters, group
+from tests.live.certificates import assert_two_clusters
+from tests.live.hosts import group
 
 pytestmark = pytest.mark.feature("several-clusters")
 

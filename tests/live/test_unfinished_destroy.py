@@ -2,11 +2,10 @@
 
 import pytest
 
-from dev.nodes.inspection import process, shell, traces
+from dev.nodes.inspection import process, readdress, shell, traces
+from tests.live.addresses import identity, network, write
 from tests.live.hosts import names
-from tests.live.test_addresses import identity, network, readdress, write
-from tests.live.test_guards import assert_refused, destroy, without_review
-from tests.live.test_options import up
+from tests.live.runs import assert_refused, destroy, up, without_review
 
 pytestmark = pytest.mark.feature("destroy", "guards")
 

@@ -8,9 +8,9 @@ import pytest
 
 from dev.nodes import foreign
 from dev.nodes.inspection import FIRST, processes
+from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.test_adopt_without_passwords import described
 
 pytestmark = pytest.mark.feature("zones")
 

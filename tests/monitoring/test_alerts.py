@@ -6,8 +6,6 @@ All cases run together, each as a cluster of its own, so they also test that clu
 from __future__ import annotations
 
 import json
-import os
-import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +16,7 @@ from dev.lab.cache import cache_home, locked
 from etcd_component.monitoring import bundle
 from tests.monitoring.cases import CASES, SPARED, Firing
 from tests.monitoring.series import MINUTES, Series
+from tests.monitoring.tools import run
 
 RULES = {name: yaml.safe_load(bundle.rules(name))["groups"] for name in bundle.RULES}
 GROUPS = {rule["alert"]: group["name"] for group in RULES["alerting"] for rule in group["rules"]}
@@ -91,13 +90,6 @@ def write(monitor: tuple[Path, Series, Fired], name: str, *, group_names: bool) 
     )
     file.write_text(text)
     return file
-
-
-def run(*argv: str | Path, **environment: str) -> None:
-    result = subprocess.run(
-        argv, capture_output=True, text=True, check=False, env={**os.environ, **environment}
-    )
-    assert result.returncode == 0, (result.stdout + result.stderr)[-20000:]
 
 
 def test_prometheus_fires_exactly_the_expected_alerts(

@@ -9,7 +9,7 @@ import yaml
 from dev.lab.cache import cache_home, locked
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from tests.monitoring.test_alerts import run
+from tests.monitoring.tools import run
 from tests.unit.zoned import zoned
 
 CASES = {

@@ -619,3 +619,11 @@ def _b64(text: str) -> str:
 
 def _node(address: str) -> Node:
     return Node(address, Login(address, 22, "root", False, None, None, True, None))
+
+
+_snapshot_counts = iter(range(9000, 10000))
+
+
+def change(members: Members) -> None:
+    """Install a new configuration on all nodes, different from all earlier ones."""
+    members.change(snapshot_count=next(_snapshot_counts))

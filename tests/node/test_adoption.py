@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 
 import pytest
 
 from dev.authority import Authority
-from dev.clients.writer import Load, Writer
 from dev.nodes import foreign
+from tests.node.adoption import described, losing_no_write, prepare, switch
 from tests.node.members import (
     PASSWORD,
     Members,
@@ -24,26 +23,6 @@ pytestmark = pytest.mark.feature("adoption", "hand-back")
 
 UNIT = "/etc/systemd/system/etcd.service"
 DESTROY = ("--remove-data", "--remove-software")
-
-
-def described(former: foreign.Foreign, name: str = "etcd") -> Members:
-    """The inventory for a former cluster."""
-    known = {"authority": former.authority, "data_dir": former.data_dir}
-    return Members(former.lab, former.size, name, waits={"start": 30, "gate": 30}, **known)
-
-
-def prepare(members: Members, former: foreign.Foreign, seq: int) -> None:
-    """Everything before the switch. There is neither a URL nor a checksum of etcd."""
-    members.send_program(seq)
-    members.claim(seq, "--adopt", former.cluster_id, "--version", former.version)
-    members.put_binary(seq, "--method", "archive")
-    members.put_certificate(seq)
-    members.put_config(seq)
-    members.run(seq, "guard")
-
-
-def switch(members: Members, former: foreign.Foreign, seq: int, *options: str, check=True):
-    return members.join(seq, "--adopt", former.cluster_id, *options, check=check)
 
 
 def killed(members: Members, seq: int, function: str, command: str, *options: str, when="call"):
@@ -77,13 +56,6 @@ def former_files(former: foreign.Foreign, seq: int) -> str:
 def power_cycle(former: foreign.Foreign, seq: int) -> None:
     former.lab.kill(former.node(seq))
     former.lab.start(former.node(seq))
-
-
-@contextlib.contextmanager
-def losing_no_write(former: foreign.Foreign):
-    with Writer(former.client(), Load(writers=6, readers=2, pause=0.2)) as writer:
-        yield
-    assert writer.lost() == []
 
 
 @pytest.mark.slow

@@ -21,9 +21,9 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.adoption import inspected
 from etcd_component.shared.adoption import adoption_ways
 from etcd_component.shared.adoption.adoption_ways import MOVE
+from tests.advised_ways import pattern_of
+from tests.node.adoption import NEW, inspect, losing_no_write, planned
 from tests.node.members import eventually
-from tests.node.test_adoption import losing_no_write
-from tests.node.test_inspect import NEW, inspect, planned
 from tests.unit.exported import record_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
@@ -62,17 +62,6 @@ class Inspector:
     def accepts(self, former) -> None:
         assert self.run(former).returncode == 0
         self.has_accepted = True
-
-
-class _AnyValue:
-    def __format__(self, _format):
-        return "{}"
-
-
-def pattern_of(way) -> str:
-    """Matches the words of a way, whatever its arguments are."""
-    words = way(*[_AnyValue()] * way.__code__.co_argcount)
-    return ".+".join(map(re.escape, words.split("{}")))
 
 
 @pytest.fixture

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, credentials, eventually
-from tests.node.test_rollout import change
+from tests.node.members import SHORT_WAITS, Members, change, credentials, eventually
 
 pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 

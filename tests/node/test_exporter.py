@@ -18,9 +18,8 @@ from cryptography.x509.oid import NameOID
 
 from dev.authority import pem_of
 from tests.node.conftest import Cluster
+from tests.node.installation import LISTEN, find_traces
 from tests.node.members import Members, eventually
-from tests.node.test_preflight import LISTEN
-from tests.node.test_uninstall import find_traces
 
 pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
 

@@ -10,8 +10,7 @@ import pytest
 
 from dev.clients.writer import Writer
 from dev.lab.errors import LabError
-from tests.node.members import SHORT_WAITS, Members, program
-from tests.node.test_rollout import change
+from tests.node.members import SHORT_WAITS, Members, change, program
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,19 +9,16 @@ import yaml
 
 from dev.lab import Lab
 from dev.nodes import foreign
-from etcd_component.inventory import load
 from etcd_component.observe import running_etcd
 from etcd_component.observe.adoption import inspected
 from etcd_component.plan.adoption_changes import changes
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
-from etcd_component.state import last_update
-from tests.unit.exported import record_of, stack_of
+from tests.node.adoption import NEW, inspect, planned
+from tests.unit.exported import record_of
 
 pytestmark = pytest.mark.feature("adoption")
 
-ROOT = Path(__file__).parents[2]
-NEW = last_update.parse({"version": 3, "deployment": {}})
 _STATE = (
     "systemctl show -p MainPID etcd; ls -A /etc/etcd /opt /usr/local/sbin /run/etcd-node ~ || :"
 )
@@ -33,23 +27,6 @@ _PLAIN = (
     " /usr/bin/etcd --data-dir /run/plain/data --listen-peer-urls http://127.0.0.1:2480"
     " --listen-client-urls=http://127.0.0.1:2479 --advertise-client-urls=http://127.0.0.1:2479"
 )
-
-
-def inspect(lab: Lab, directory: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    environ = {**os.environ, "ETCD_SITE": str(lab.site_file), "PYTHONPATH": str(ROOT)}
-    argv = [sys.executable, "-m", "etcd_component", "inspect", *words]
-    done = subprocess.run(
-        argv, env=environ, cwd=directory, capture_output=True, text=True, check=False
-    )
-    print(done.stdout, done.stderr)
-    assert foreign.PASSWORD not in done.stdout + done.stderr
-    return done
-
-
-def planned(lab: Lab, inventory: dict):
-    return load(
-        {"inventory": inventory}.get, {"ETCD_SITE": str(lab.site_file)}, previous=stack_of(NEW)
-    )
 
 
 def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab, tmp_path: Path):

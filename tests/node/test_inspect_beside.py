@@ -10,7 +10,7 @@ from dev.nodes.inspection import shell
 from etcd_component.agent.adopt.keys import PAGE
 from tests import debian_etcd
 from tests.debian_etcd import ETCDCTL, NUMBERS
-from tests.node.test_inspect import inspect, planned
+from tests.node.adoption import inspect, planned
 
 pytestmark = [pytest.mark.feature("patroni-move"), pytest.mark.slow]
 

@@ -13,7 +13,7 @@ from dev.lab import Lab
 from dev.lab.monitor import NUMBER
 from etcd_component.model import Monitor, Node
 from etcd_component.monitoring import units
-from etcd_component.ssh import Login
+from tests.node.installation import LOGIN, sections
 from tests.node.members import program
 
 pytestmark = pytest.mark.feature("monitoring")
@@ -89,13 +89,6 @@ class Machine:
             **{f"rules/{name}.yml": text for name, text in files.items()},
         }
         self.run_ok("files", "--kind", "config", "--data", DATA, stdin=sections(texts))
-
-
-LOGIN = Login("127.0.0.1", 22, "root", False, None, None, False, None)
-
-
-def sections(files: dict[str, str]) -> str:
-    return "".join(f"--- {name}\n{text}" for name, text in files.items()) + "--- end\n"
 
 
 @pytest.fixture(scope="module")

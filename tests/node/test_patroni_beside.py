@@ -7,8 +7,8 @@ import pytest
 from dev.clients.patroni import NUMBERS, Pair
 from dev.nodes import foreign
 from tests.dependents import follow_fixes
+from tests.node.adoption import prepare, switch
 from tests.node.members import PASSWORD, Members, in_parallel
-from tests.node.test_adoption import prepare, switch
 
 pytestmark = [pytest.mark.feature("patroni", "other-units"), pytest.mark.slow]
 

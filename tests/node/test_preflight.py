@@ -7,6 +7,7 @@ import time
 import pytest
 
 from tests.node.conftest import SUBNET, Cluster
+from tests.node.installation import LISTEN, preflight
 from tests.node.members import OWNER, Members
 
 pytestmark = pytest.mark.feature("preflight")
@@ -14,11 +15,6 @@ pytestmark = pytest.mark.feature("preflight")
 _FILES = (
     r"find / -xdev \( -path /proc -o -path /sys -o -path /run -o -path /var/log \) -prune -o -print"
 )
-
-
-def preflight(members: Members, *options: str, **replaced: str) -> tuple[int, str]:
-    """Run the preflight for an installation from an archive."""
-    return members.preflight(*options, **{"method": "archive", **replaced})
 
 
 @pytest.fixture
@@ -40,13 +36,6 @@ def test_preflight_passes_on_the_node_of_a_running_member(three: Members) -> Non
     code, output = preflight(three)
     assert (code, "preflight passed" in output) == (0, True), output
 
-
-# ReuseAddr: old connections of an earlier etcd must not keep the listener from its port.
-LISTEN = (
-    "systemd-run -q --unit=foreign-listener perl -MIO::Socket::INET -e 'push @l, "
-    "IO::Socket::INET->new(Listen => 1, LocalPort => 2380, ReuseAddr => 1) || die; sleep 60' && "
-    "timeout 20 sh -c 'until ss -Hltn sport = :2380 | grep -q .; do sleep 0.1; done'"
-)
 
 PROBLEMS = {
     "port": (LISTEN, {}, "the peer port 2380 is in use by `perl` (process "),

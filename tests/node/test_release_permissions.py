@@ -8,8 +8,8 @@ import pytest
 from dev.lab.releases import OLDEST, PINNED, VERSIONS
 from etcd_component.etcd_api import versions
 from tests.node.conftest import Cluster
+from tests.node.defragmentation import encoded
 from tests.node.members import Members
-from tests.node.test_defrag import encoded
 
 pytestmark = [pytest.mark.feature("users", "versions"), pytest.mark.slow]
 

@@ -6,10 +6,14 @@ import pytest
 
 from dev.lab.releases import OLDEST, VERSIONS
 from etcd_component.etcd_api import versions
-from tests.node import test_metrics, test_tls, test_tokens
+from tests.node.authentication import (
+    assert_refuses_only_revoked_certificates,
+    assert_restarts_and_accepts_signed_tokens,
+)
 from tests.node.conftest import Cluster
+from tests.node.defragmentation import encoded, hanging_defragmentation, on_request
 from tests.node.members import Members, credentials, eventually
-from tests.node.test_defrag import encoded, hanging_defragmentation, on_request
+from tests.node.metrics import assert_exports_the_used_metrics
 
 pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
 
@@ -78,14 +82,12 @@ def test_a_killed_defragmentation_leaves_no_file(cluster: Cluster, version: str)
 
 
 def test_the_oldest_release_signs_tokens(cluster: Cluster) -> None:
-    test_tokens.test_every_release_restarts_beside_the_owner_file_and_accepts_signed_tokens(
-        cluster, OLDEST
-    )
+    assert_restarts_and_accepts_signed_tokens(cluster, OLDEST)
 
 
 def test_the_oldest_release_refuses_revoked_certificates(cluster: Cluster, tmp_path) -> None:
-    test_tls.test_only_revoked_certificates_are_refused_without_a_restart(cluster, OLDEST, tmp_path)
+    assert_refuses_only_revoked_certificates(cluster, OLDEST, tmp_path)
 
 
 def test_the_oldest_release_has_the_metrics(cluster: Cluster) -> None:
-    test_metrics.test_every_release_exports_the_metrics_of_rules_and_dashboards(cluster, OLDEST)
+    assert_exports_the_used_metrics(cluster, OLDEST)

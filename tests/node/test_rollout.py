@@ -9,16 +9,15 @@ from dev.clients.writer import Writer
 from dev.lab import Lab
 from etcd_component import render
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
+from tests.node.members import (
+    SHORT_WAITS,
+    Members,
+    change,
+    eventually,
+    in_parallel,
+)
 
 pytestmark = pytest.mark.feature("settings")
-
-_count = iter(range(9000, 10000))
-
-
-def change(members: Members) -> None:
-    """Install a new configuration on all nodes, different from all earlier ones."""
-    members.change(snapshot_count=next(_count))
 
 
 def settings(members: Members, seq: int) -> str:

@@ -6,10 +6,10 @@ import pytest
 
 from dev.lab import Lab
 from dev.nodes import foreign
-from tests.node import test_adoption as adoption
+from tests.node import adoption
 from tests.node.conftest import Cluster
+from tests.node.defragmentation import MIB, QUOTA, alarm, by_rule, fill, install_rule, on_request
 from tests.node.members import PASSWORD, Members, in_parallel
-from tests.node.test_defrag import MIB, QUOTA, alarm, by_rule, fill, install_rule, on_request
 
 pytestmark = [pytest.mark.feature("defrag", "half-done"), pytest.mark.slow]
 

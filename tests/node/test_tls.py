@@ -11,17 +11,15 @@ import time
 from pathlib import Path
 
 import pytest
-from cryptography import x509
 
 from dev.authority import Authority
 from dev.lab.releases import VERSIONS
 from tests.expiry import redated
+from tests.node.authentication import PKI, assert_refuses_only_revoked_certificates
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, eventually, in_parallel
 
 pytestmark = pytest.mark.feature("certificates")
-
-PKI = "/etc/etcd/etcd/pki"
 
 
 def test_only_etcd_can_read_the_private_key(three: Members) -> None:
@@ -257,60 +255,4 @@ def test_certificates_can_be_installed_before_etcd(
 def test_only_revoked_certificates_are_refused_without_a_restart(
     cluster: Cluster, version: str, tmp_path: Path
 ) -> None:
-    single = cluster(1, version=version).bootstrap(access=True)
-    pids = single.pids()
-
-    def connect(issued: tuple[str, str]) -> http.client.HTTPSConnection:
-        (tmp_path / "pem").write_text("".join(issued))
-        context = ssl.create_default_context(cadata=single.authority.bundle)
-        context.load_cert_chain(tmp_path / "pem")
-        return http.client.HTTPSConnection(single.address(1), 2379, context=context, timeout=5)
-
-    def request(connection: http.client.HTTPSConnection) -> str:
-        connection.request("GET", "/version")
-        return connection.getresponse().read().decode()
-
-    def client_is_accepted(issued: tuple[str, str]) -> bool:
-        try:
-            return "etcdcluster" in request(connect(issued))
-        except (OSError, http.client.HTTPException):
-            return False
-
-    def peer_is_accepted(issued: tuple[str, str]) -> bool:
-        # etcd accepts a member's certificate only from the address of that member.
-        single.shell(1, "umask 077; cat >/tmp/peer.pem", stdin="".join(issued))
-        url = f"https://{single.address(1)}:2380/version"
-        command = f"curl -s --http1.1 -m 5 --cacert {PKI}/ca.crt --cert /tmp/peer.pem {url}"
-        return "etcdcluster" in single.shell(1, f"{command}; rm /tmp/peer.pem")
-
-    client = single.authority.issue_client()
-    member = single.authority.issue_member(single.instance(1))
-    open_before = connect(client)
-    assert "etcdcluster" in request(open_before)
-    assert client_is_accepted(member)
-    assert peer_is_accepted(member)
-
-    single.revoked = {number(client), number(member)}
-    single.put_certificate(1)
-    assert not client_is_accepted(client)
-    assert not client_is_accepted(member)
-    assert not peer_is_accepted(member)
-    # Other certificates are accepted, also that of etcd's JSON gateway.
-    assert single.is_healthy()
-    # etcd checks only new connections. Open ones remain.
-    assert "etcdcluster" in request(open_before)
-    assert single.pids() == pids
-    output = single.shell(1, "journalctl -u etcd -o cat")
-    # etcd prints whole bytes, so the number may have a leading zero.
-    assert re.search(rf"certificate serial 0?{number(client):x} revoked", output)
-
-    single.revoked = set()
-    single.put_certificate(1)
-    assert client_is_accepted(client)
-    assert peer_is_accepted(member)
-    assert single.pids() == pids
-
-
-def number(issued: tuple[str, str]) -> int:
-    """The serial number of a certificate."""
-    return x509.load_pem_x509_certificate(issued[0].encode()).serial_number
+    assert_refuses_only_revoked_certificates(cluster, version, tmp_path)

@@ -2,31 +2,18 @@
 
 from __future__ import annotations
 
-import base64
-import json
-
 import pytest
 
 from dev.authority import token_keys
 from dev.lab.releases import VERSIONS
+from tests.node.authentication import (
+    assert_restarts_and_accepts_signed_tokens,
+    token_error,
+)
 from tests.node.conftest import Cluster
-from tests.node.members import Members, eventually, in_parallel
+from tests.node.members import Members, in_parallel
 
 pytestmark = pytest.mark.feature("users")
-
-RANGE_REQUEST = {"key": "AA=="}
-
-
-def algorithm(token: str) -> str:
-    head = token.split(".", maxsplit=1)[0]
-    result = json.loads(base64.urlsafe_b64decode(head + "=" * (-len(head) % 4)))["alg"]
-    assert isinstance(result, str)
-    return result
-
-
-def token_error(members: Members, seq: int, token: str) -> str:
-    """The error of a member for this token; empty if it accepts the token."""
-    return str(members.call(seq, "kv/range", RANGE_REQUEST, token).get("message", ""))
 
 
 def put_files(members: Members) -> None:
@@ -38,22 +25,7 @@ def put_files(members: Members) -> None:
 def test_every_release_restarts_beside_the_owner_file_and_accepts_signed_tokens(
     cluster: Cluster, version: str
 ) -> None:
-    single = cluster(1, version=version, token_keys=token_keys()).bootstrap(access=True)
-    token = single.token(1)
-    assert token
-    assert algorithm(token) == "ES256"
-    assert single.shell(1, "cat /data/etcd/.etcd-node").splitlines() == [
-        "cluster=etcd",
-        "name=etcd-1",
-        f"owner={single.owner}",
-        "format=0.3",
-    ]
-    assert single.shell(1, "stat -c '%U %a' /data/etcd/.etcd-node") == "etcd 600"
-    single.shell(1, "systemctl restart etcd")
-    eventually("etcd is healthy", single.is_healthy)
-    assert token_error(single, 1, token) == ""
-    single.call(1, "auth/role/add", {"name": "another"}, token)
-    assert "revision of auth store is old" in token_error(single, 1, token)
+    assert_restarts_and_accepts_signed_tokens(cluster, version)
 
 
 def test_rollout_changes_the_token_type_and_the_signing_keys(cluster: Cluster) -> None:

@@ -4,13 +4,11 @@ import contextlib
 import itertools
 import re
 import signal
-from datetime import datetime
 
 import pytest
 
-from tests.node.members import credentials, eventually, in_parallel, program
-from tests.node.test_defrag import JOURNAL, alarm, on_request, spans_in
-from tests.node.test_rollout import change
+from tests.node.defragmentation import JOURNAL, absences_in, alarm, on_request
+from tests.node.members import change, credentials, eventually, in_parallel, program
 
 pytestmark = pytest.mark.feature("settings", "defrag")
 
@@ -43,20 +41,6 @@ def between_look_and_restart(members, seq):
 
 def absences(members):
     return absences_in(members.shell(seq, JOURNAL) for seq in members.seqs)
-
-
-def absences_in(logs):
-    """Begin and end of each restart and each defragmentation, in their order."""
-    spans = []
-    for log in logs:
-        events = r'"ts":"([^"]+)".*"msg":"(received signal|ready to serve client requests)'
-        found = re.findall(events, log)
-        spans += spans_in(log) + [
-            (datetime.fromisoformat(begin), datetime.fromisoformat(end))
-            for (begin, event), (end, _) in itertools.pairwise(found)
-            if event == "received signal"
-        ]
-    return sorted(spans)
 
 
 def test_nothing_stops_between_the_look_of_a_rollout_and_its_end(three):

@@ -6,28 +6,12 @@ import pytest
 
 from dev.lab import Lab
 from tests.node.conftest import SUBNET, Cluster
+from tests.node.installation import find_traces
 from tests.node.members import Members, eventually
 
 pytestmark = pytest.mark.feature("destroy")
 
 ALL = ("--remove-data", "--remove-software", "--no-final-snapshot")
-
-# Every file, user, unit and process, except for files that the system itself writes.
-_FIND_TRACES = r"""
-find / -xdev \( -path /proc -o -path /sys -o -path /run/log -o -path /run/systemd \
-  -o -path /var/log -o -path /var/lib/systemd -o -path /tmp -o -path /var/tmp/systemd-private-\* \
-  -o -name '*-' \) -prune -o -print
-find /run /var/tmp -path /run/log -prune -o -path /run/systemd -prune -o -print | grep -i etcd
-getent passwd; getent group
-systemctl list-units --all --plain --no-legend 'etcd*' 'data*'
-systemctl list-unit-files 'etcd*' --no-legend
-ps -eo args | grep '[e]tcd'
-true
-"""
-
-
-def find_traces(members: Members) -> set[str]:
-    return set(members.shell(1, _FIND_TRACES).splitlines())
 
 
 def test_uninstall_removes_the_member_its_data_and_its_software(cluster: Cluster) -> None:

@@ -7,9 +7,8 @@ import pytest
 from etcd_component.model import Monitor, Node
 from etcd_component.monitoring import units
 from tests.node.conftest import Cluster
+from tests.node.installation import LOGIN, preflight, sections
 from tests.node.members import VERSION, Members
-from tests.node.test_monitor import LOGIN, sections
-from tests.node.test_preflight import preflight
 
 pytestmark = pytest.mark.feature("install")
 

@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 from tests.scripts.host import ROOT
-from tests.scripts.test_official_host import free_port, inventory
+from tests.scripts.silent_machines import free_port, inventory
 
 PROGRAM = """
 import sys

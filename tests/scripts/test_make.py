@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from etcd_component.cli.arguments import parse
+from tests.scripts.checkouts import checkout
 from tests.scripts.conftest import ROOT
-from tests.scripts.test_stack_file import checkout
 
 __all__ = ["checkout"]
 

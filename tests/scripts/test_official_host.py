@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import shutil
 import signal
-import socket
-import subprocess
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.scripts.host import ROOT, STACK, OfficialHost
+from tests.scripts.silent_machines import free_port, inventory, listener
 
 REPORTED = 32
 """The exit status after which the language host prints no error of its own."""
@@ -25,32 +21,6 @@ def host(tmp_path: Path) -> OfficialHost:
     if shutil.which("pulumi-language-python") is None:
         pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
     return OfficialHost.make(tmp_path)
-
-
-def inventory(port: int, **variables: Any) -> dict[str, Any]:
-    """A stack's configuration: one instance, its SSH at a port of this machine."""
-    hosts = {"127.0.0.10": {"etcd_seq": 1, "ansible_host": "127.0.0.1", "ansible_port": port}}
-    group = {"hosts": hosts, "vars": {"etcd_cluster": "etcd", **variables}}
-    key = subprocess.run(
-        ["sh", "-euc", 'd=$(mktemp -d); ssh-keygen -q -t ed25519 -N "" -f "$d/k"; cat "$d/k"'],
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout
-    return {"inventory": {"etcd": group}, "sshPrivateKey": key, "sshHostKeyChecking": "false"}
-
-
-@contextmanager
-def listener() -> Iterator[socket.socket]:
-    """A port that accepts connections, as the kernel of a machine that hangs does."""
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        yield server
-
-
-def free_port() -> int:
-    with listener() as server:
-        port: int = server.getsockname()[1]
-    return port
 
 
 def contents(directory: Path) -> dict[str, float]:

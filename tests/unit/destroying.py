@@ -2,8 +2,11 @@
 
 from functools import cache
 
-from etcd_component.state.last_update import parse
+from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export
+from tests.unit.recording import cluster, recorded
+
+THREE = cluster(3)
 
 
 def layers(recording):
@@ -54,3 +57,17 @@ def stopped_anywhere(recording):
         for count, (kind, name) in enumerate(order)
         if kind == "command:remote:Command"
     }
+
+
+def created(model=THREE):
+    return recorded(model, waits=False, before=LastUpdate())
+
+
+def only_nodes_left(recording):
+    """All guards have failed in a destroy with --continue-on-error."""
+    kept = ("-guard", "-node", "-agent", "-login", "-origin", "-owner")
+    is_step = lambda kind: not kind.startswith("etcd-")  # noqa: E731
+    return without(
+        recording,
+        {key for key in recording.resources if is_step(key[0]) and not key[1].endswith(kept)},
+    )

@@ -2,7 +2,10 @@
 
 from dataclasses import replace
 
+from etcd_component.shared.diagnosis import links
 from etcd_component.shared.observation.member import ObservedMember
+
+REJECTED_LINKS = (links.Link("etcd-2", "10.0.0.2", 2380, links.REJECTED),)
 
 
 def answering(*identity, **values):

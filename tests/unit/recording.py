@@ -33,6 +33,9 @@ from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
 from etcd_component.testing import EtcdMocks
 
+FAILED = {"stdout": UNKNOWN}
+"""The outputs of a Command that has failed."""
+
 # A failed run leaves futures that are never awaited, and each would print a traceback at exit.
 logging.getLogger("asyncio").setLevel(logging.CRITICAL)
 
@@ -388,3 +391,12 @@ def node(address: str) -> Node:
         host_key="ssh-ed25519 AAAA",
     )
     return Node(address, login)
+
+
+def awaited(recording, key):
+    found, todo = set(), [key]
+    while todo:
+        new = recording.resources[todo.pop()].needs - found
+        found |= new
+        todo += new
+    return found

@@ -30,18 +30,17 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.facts import parse
 from etcd_component.status.formats import as_text
 from tests.dependents import patroni
-from tests.unit.agent.decide.test_leaving import THREE, leave_without
+from tests.unit.adoption_site import site
+from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import system
-from tests.unit.agent.install.test_uninstall import member
-from tests.unit.agent.lifecycle.test_switch import join, switched
-from tests.unit.agent.member.test_start import HAS_JOINED, stamp
-from tests.unit.cli.test_inspect import on
-from tests.unit.preview.test_adoption import site
+from tests.unit.agent.installed import HAS_JOINED, member, stamp
+from tests.unit.agent.leaving import THREE, leave_without
+from tests.unit.cli.inspections import on
 from tests.unit.recording import cluster
 from tests.unit.running import found
-from tests.unit.status.test_lost_data import finding_of, plain_certificates, three
-from tests.unit.status.test_status import with_facts
+from tests.unit.status.observations import plain_certificates, three, with_facts
+from tests.unit.status.reports import finding_of
 
 __all__ = ["machine", "member", "plain_certificates", "site", "switched", "system"]
 

@@ -1,28 +1,13 @@
 """An import points down: the layers of the package."""
 
-import ast
-import functools
 import re
 from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
 
-PACKAGE = Path(__file__).parents[2] / "etcd_component"
+from tests.unit.source_code import FLOOR, PACKAGE, imports
 
-LAYERS = (
-    ("advice", "model", "etcd_api", "manual"),
-    ("shared",),
-    ("agent", "ssh", "render", "remote_agent"),
-    ("monitoring", "inventory", "state"),
-    ("plan",),
-    ("status",),
-    ("observe", "preview"),
-    ("resources", "cli"),
-)
-"""From the lowest to the highest."""
-
-FLOOR = {name: number for number, layer in enumerate(LAYERS) for name in layer}
 ALONE = {
     "advice": set(),
     "shared": {"advice", "etcd_api"},
@@ -30,18 +15,6 @@ ALONE = {
     "etcd_api": set(),
     "cli": FLOOR.keys() - {"resources"},
 }
-
-
-@functools.cache
-def imports(file: Path) -> tuple[str, ...]:
-    """The modules that a file imports, with their whole names."""
-    names: list[str] = []
-    for node in ast.walk(ast.parse(file.read_text())):
-        if isinstance(node, ast.Import):
-            names += (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module:
-            names += (f"{node.module}.{alias.name}" for alias in node.names)
-    return tuple(names)
 
 
 def test_every_folder_has_its_layer() -> None:
@@ -195,3 +168,10 @@ def test_dev_uses_nothing_of_the_tests():
 def test_dev_has_one_driver_of_pulumi_and_one_recorder_of_writes():
     assert dev_files(r'\[\s*"pulumi",|"-m",\s+"etcd_component"') == {"driver/stack.py"}
     assert dev_files(r"(?<!class )\bWrite\(|class \w*Writer\b") == {"clients/writer.py"}
+
+
+def test_nothing_imports_from_a_test_file():
+    """Helpers that tests share belong in a module that is named for their subject."""
+    files = [file for part in ("tests", "dev") for file in (PACKAGE.parent / part).rglob("*.py")]
+    found = [(file, name) for file in files for name in imports(file)]
+    assert not [(file, name) for file, name in found if re.search(r"\btest_", name)]

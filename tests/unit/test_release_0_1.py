@@ -1,15 +1,11 @@
 """The state and the node files of release 0.1, as tests/live/test_release_0_1.py recorded them."""
 
-import copy
 import itertools
 import json
 import subprocess
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import ec
 
 from etcd_component.agent.install import release_0_1 as node_files
 from etcd_component.agent.member import own_files
@@ -17,72 +13,37 @@ from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime import formats as node_formats
 from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
 from etcd_component.cli import migrate
-from etcd_component.model import EXTERNAL, Monitor, resource_names, resource_types
+from etcd_component.model import EXTERNAL, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan import access, ca_rotation, migration
 from etcd_component.render import csr
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.state import backend, formats, last_update, release_0_1
-from etcd_component.state.values import as_secret, is_secret
+from etcd_component.state.values import as_secret
 from tests.unit.agent.fake_machine import machine
 from tests.unit.exported import record_of, stack_of
-from tests.unit.recording import node, recorded
-
-__all__ = ["machine"]
-
-RELEASED = Path(__file__).parents[1] / "released"
-STATE, NODE, INVENTORY, LATER = (
-    json.loads((RELEASED / f"{name}.json").read_text())
-    for name in ("0.1/state", "0.1/node", "0.1/inventory", "0.2/state")
+from tests.unit.recording import recorded
+from tests.unit.stored_by_0_1 import (
+    KEY,
+    LATER,
+    MONITOR,
+    NODE,
+    STATE,
+    after,
+    former,
+    model,
+    previous,
 )
+
+__all__ = ["machine", "model", "previous"]
+
 OWNER = NODE["/etc/etcd/etcd/owner"].strip()
-MONITOR = Monitor(node("10.10.10.20"), listen_address="10.10.10.20")
-KEY = (
-    ec.generate_private_key(ec.SECP256R1())
-    .private_bytes(
-        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    )
-    .decode()
-)
-
-
-def former():
-    """The deployment, with made-up values in place of the secrets that the recording omits."""
-    deployment = copy.deepcopy(STATE["deployment"])
-    for resource in deployment["resources"]:
-        name = resource_names.of_urn(resource["urn"])
-        host = "10.10.10.10" if "create" in resource.get("inputs", ()) else "nowhere.invalid"
-        values = {
-            "connection": {"host": host},
-            "stdin": json.dumps({"name": name, "password": f"of {name}"}) + "\n",
-            "privateKeyPem": KEY,
-            "clients": {"app": {"kind": "plain"}},
-        }
-        for side in (resource.get("inputs", {}), resource.get("outputs", {})):
-            side |= {key: as_secret(values.get(key)) for key in side if is_secret(side[key])}
-    return deployment
 
 
 def named(deployment, name, kind=resource_types.COMMAND):
     (found,) = (each for each in deployment["resources"] if each["urn"].endswith(f"{kind}::{name}"))
     return found
-
-
-def after(deployment):
-    return last_update.parse({"deployment": release_0_1.converted(deployment)})
-
-
-@pytest.fixture(scope="module")
-def previous():
-    return after(former())
-
-
-@pytest.fixture
-def model(read):
-    # In that stack, the monitor opened this port.
-    (cluster,), _ = read(INVENTORY | {"all": {"vars": {"etcd_exporter_port": 2381}}})
-    return cluster
 
 
 # ---- the state

@@ -1,11 +1,9 @@
 """The state and the node files that release 0.2 wrote, as tests/live/test_released.py recorded."""
 
 import itertools
-import json
 import pkgutil
 import shlex
 from datetime import datetime, timedelta
-from pathlib import Path
 
 import pytest
 
@@ -20,19 +18,14 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed
-from etcd_component.state import last_update
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
 from tests.unit.exported import record_of, stack_of
 from tests.unit.recording import recorded
+from tests.unit.stored_by_0_2 import INVENTORY, NODE, PREVIOUS
 
 __all__ = ["machine"]
 
-STATE, NODE, INVENTORY = (
-    json.loads((Path(__file__).parents[1] / "released" / "0.2" / f"{name}.json").read_text())
-    for name in ("state", "node", "inventory")
-)
-PREVIOUS = last_update.parse(STATE)
 DELETIONS = [
     name for name, command in PREVIOUS.commands.items() if " etcd-1 " in command.text("delete")
 ]

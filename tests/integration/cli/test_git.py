@@ -11,8 +11,7 @@ import pytest
 from etcd_component.cli import atomic_write, monitoring_bundle
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
-from tests.unit.cli.test_client_bundle import client_bundle, write_client_bundle
-from tests.unit.monitoring.test_bundle import monitored
+from tests.unit.bundles import client_bundle, monitored, write_client_bundle
 
 WRITERS: dict[str, Callable[[Path], object]] = {
     "client": lambda directory: write_client_bundle("prod", "pg-main", directory),

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.unit.advice.test_sources import called, sources
+from tests.unit.source_code import called, sources
 
 NO_MESSAGES = {
     "agent/adopt/api.py:_access": "etcd's error",

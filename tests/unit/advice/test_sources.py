@@ -1,9 +1,7 @@
 """The messages in the package's source: a template is only checked at run time when it is used."""
 
 import ast
-import functools
 import re
-from pathlib import Path
 from string import Formatter
 
 import pytest
@@ -12,8 +10,8 @@ from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from tests.unit.advice.flow import Flow
+from tests.unit.source_code import PACKAGE, called, faults, sources
 
-PACKAGE = Path(__file__).parents[3] / "etcd_component"
 DECLARED = {*PARAMETERS, *KEYS}
 ONLY_INVENTORIES = (
     "advice/",
@@ -45,23 +43,6 @@ TERM = re.compile(
     rf"(?<![\w/.-])({_NAMES})(?![\w/-]|\.(service|timer|socket))|\b[Tt]he inventory\b"
     r"|\b(on|from) (its|this) host\b|\b(its|their) lines?\b(?! break| from /etc| in /etc)"
 )
-
-
-@functools.cache
-def sources():
-    """The syntax tree of each module, by its path in the package."""
-    paths = sorted(PACKAGE.rglob("*.py"))
-    return {path.relative_to(PACKAGE).as_posix(): ast.parse(path.read_text()) for path in paths}
-
-
-def faults(find, paths):
-    return [f"{path}:{node.lineno}: {why}" for path in paths for node, why in find(sources()[path])]
-
-
-def called(node):
-    """The name of the function that a node calls, without its module or object."""
-    function = node.func if isinstance(node, ast.Call) else None
-    return getattr(function, "id", None) or getattr(function, "attr", None)
 
 
 def fields(template):

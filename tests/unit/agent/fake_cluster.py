@@ -38,8 +38,8 @@ from etcd_component.shared.io import files, output
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.members.peer import parse_peers
-from tests.unit.agent.etcd.test_wal import STATE, metadata
 from tests.unit.agent.fake_etcd import ROOT
+from tests.unit.agent.wal_files import STATE, metadata
 
 CLUSTER_ID, VERSION, UNIT = 0xAB, "3.6.16", "etcd.service"
 PEERS = "etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380"

@@ -3,7 +3,7 @@
 import ast
 
 from etcd_component.agent.commands import COMMANDS
-from tests.unit.test_layers import PACKAGE
+from tests.unit.source_code import PACKAGE
 
 AGENT = PACKAGE / "agent"
 READ = "node_state.read"

@@ -24,7 +24,7 @@ from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.exported import stack_of
 from tests.unit.recording import cluster, recorded
-from tests.unit.test_release_0_2 import STATE
+from tests.unit.stored_by_0_2 import STATE
 
 CLIENTS = (
     Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/"), cert_generation=2),

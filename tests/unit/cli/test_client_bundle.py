@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
-import io
 import json
-import re
 import shutil
 import stat
 import subprocess
 from collections.abc import Callable
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -18,62 +14,17 @@ import pytest
 import yaml
 
 from etcd_component.cli import main as command_line
-from etcd_component.cli.client_bundle import run
 from etcd_component.model import Client, Permission
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import client_files
 from etcd_component.render.client_files import ClientBundle
+from tests.unit.bundles import AWKWARD, client_bundle, write_client_bundle
 from tests.unit.recording import cluster, recorded
-
-AWKWARD = [
-    "it's",
-    'double " quotes',
-    "$HOME `id` $(id) ${x}",
-    "back\\slash",
-    "# no comment",
-    "a: b",
-    "- dash",
-    "0o17",
-    "0x1F",
-    "1e3",
-    "yes",
-    "null",
-    "~",
-    " spaces around ",
-    "%percent",
-    "{brace: [bracket]}",
-    "*star &and !bang",
-    "пароль 密碼 🔑",
-]
-"""Values that YAML or a shell misreads without quotes."""
-
-
-def client_bundle(**changes: Any) -> ClientBundle:
-    patroni = ClientBundle(
-        cluster="etcd",
-        user="pg-main",
-        kind="patroni",
-        keys="/pg/main/",
-        endpoints=("10.10.10.10:2379", "[fd00::1]:2379"),
-        password="secret password",
-        ca="PEM of the CAs\n",
-        cert="PEM of the certificate\n",
-        key="PEM of the key\n",
-    )
-    return replace(patroni, **changes)
 
 
 def text(name: str, bundle: ClientBundle, directory: str | None = None) -> str:
     return dict(client_files.config_files(bundle, directory))[name]
-
-
-def write_client_bundle(stack, name, directory, target=None, cluster=None) -> list[str]:
-    """Run the command; return the files that it reports as written."""
-    with contextlib.redirect_stdout(io.StringIO()) as printed:
-        run(stack, name, directory, target, cluster)
-    written = re.search(r"wrote (.*) \(", printed.getvalue())
-    return written[1].split(", ") if written else []
 
 
 @pytest.fixture

@@ -12,7 +12,6 @@ import yaml
 
 from etcd_component.cli import inspect
 from etcd_component.cli.main import main
-from etcd_component.model import Node
 from etcd_component.model.login import Login
 from etcd_component.plan.adoption_changes import changes
 from etcd_component.render import backup
@@ -20,25 +19,8 @@ from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed
 from etcd_component.ssh import LoginSettings
 from etcd_component.status.inspection import Inspection
+from tests.unit.cli.inspections import SEQS, adopting, on, reported
 from tests.unit.running import ACCESS, declared, found, loaded, member, url
-
-SEQS = (1, 2, 3)
-
-
-def on(host, *running, error=""):
-    return Inspection(Node(host, Login(host, 22, "root")), running, error)
-
-
-def reported(make, seqs=SEQS):
-    return inspect.report([on(f"10.0.0.{seq}", make(seq)) for seq in seqs], {})
-
-
-def adopting(make):
-    """The text, and the cluster in it. The report has compared that with the members."""
-    text, findings = reported(make)
-    assert findings == ""
-    (cluster,) = loaded(yaml.safe_load(text))
-    return text, cluster
 
 
 def test_pigstys_cluster_needs_only_its_id_version_and_ca():

@@ -10,9 +10,11 @@ from etcd_component.preview.changes.adoption import former_stack
 from etcd_component.shared.adoption.adoption import mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Access, Installed, Request
 from etcd_component.shared.values.sizes import MIB
-from tests.unit.agent.adopt.test_api import etcd  # noqa: F401
-from tests.unit.cli.test_inspect import adopting
+from tests.unit.agent.adopt.foreign_member import etcd
+from tests.unit.cli.inspections import adopting
 from tests.unit.running import declared, found
+
+__all__ = ["etcd"]
 
 
 def full(seq=1, mib=100):
@@ -43,7 +45,7 @@ def test_a_quota_that_would_keep_the_alarm_is_refused():
 
 
 @pytest.mark.parametrize("fault", ["", "RAFT NO LEADER", "ALARM CORRUPT"])
-def test_the_alarm_hides_no_other_fault(etcd, fault):  # noqa: F811
+def test_the_alarm_hides_no_other_fault(etcd, fault):
     etcd.health, usual = {"reason": "ALARM NOSPACE"}, etcd.get_json
     rest = {"health": "false" if fault else "true", "reason": fault}
     etcd.get_json = lambda path, seconds: rest if "exclude=" in path else usual(path, seconds)

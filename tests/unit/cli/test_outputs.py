@@ -14,8 +14,8 @@ import pytest
 
 from etcd_component import by_cluster
 from etcd_component.cli import main as command_line
-from tests.docs.test_docs import PAGES
-from tests.unit.cli.test_client_bundle import AWKWARD
+from tests.docs.pages import PAGES
+from tests.unit.bundles import AWKWARD
 from tests.unit.recording import cluster, recorded
 
 ROOT = Path(__file__).parents[3]

@@ -3,25 +3,25 @@
 import dataclasses
 import json
 from typing import Any
-from unittest import mock
 
 import pytest
 
 from etcd_component.cli.relogin import logins_in
 from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster, User
+from etcd_component.model import User
 from etcd_component.state import editing, last_update
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import login_of, revealed
-from tests.unit.cli.stacks import run, state_of
+from tests.unit.cli.stacks import state_of
 from tests.unit.recording import Recording, cluster
-from tests.unit.resources.test_recorded_login import (
+from tests.unit.ssh_logins import (
     COMMAND,
     LOGINS,
     OTHER_KEY,
     again,
     as_logged_in,
     dialling,
+    relogin_result,
 )
 
 
@@ -95,14 +95,6 @@ def test_a_host_that_is_not_in_the_inventory_is_reported() -> None:
     done = editing.rewrite_logins(deployment, logins_in(Configuration((cluster(1),), ())))
     assert done == (0, ["10.10.10.11"])
     assert json.dumps(deployment) == before
-
-
-def relogin_result(exported: Any, model: Cluster) -> tuple[int, list[dict[str, Any]]]:
-    """The exit status, and the states that were imported."""
-    with mock.patch(
-        "etcd_component.cli.stack.Stack.configuration", return_value=Configuration((model,), ())
-    ):
-        return run("relogin", "prod", state=exported)
 
 
 def test_the_state_is_imported_only_if_a_login_has_changed() -> None:

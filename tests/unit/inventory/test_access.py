@@ -7,16 +7,10 @@ import pytest
 
 from etcd_component.model import Client, Cluster, Permission, Role, User
 from etcd_component.model.errors import ConfigurationError
+from tests.unit.inventory.samples import APP, group
 
 Errors = Callable[..., tuple[ConfigurationError, ...]]
 MakeCluster = Callable[..., Cluster]
-
-APP = {"etcd_roles": {"app": [{"permission": "readwrite", "prefix": "/app/"}]}}
-
-
-def group(**vars_: Any) -> dict[str, Any]:
-    """An inventory of one cluster."""
-    return {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}, "vars": vars_}}
 
 
 def test_a_role_has_permissions_for_keys_prefixes_and_ranges(cluster: MakeCluster) -> None:

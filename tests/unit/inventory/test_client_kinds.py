@@ -8,7 +8,7 @@ import yaml
 
 from etcd_component.model import User
 from etcd_component.render.client_files import ClientBundle, config_files
-from tests.unit.inventory.test_access import APP, group
+from tests.unit.inventory.samples import APP, group
 
 K8S = {"kind": "kubernetes"}
 TOOL = {"kind": "generic", "prefix": "/tool/", "login": "certificate"}

@@ -8,19 +8,9 @@ from etcd_component.inventory.running import from_running
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.render.backup import settings, stores
-from tests.unit.inventory.test_every_setting_counts import ALL_OFF, load
+from tests.unit.inventory.samples import ALL_OFF, PROXY, S3, backup, load, process
 
-S3 = {"kind": "s3", "url": "https://s3.example.com", "bucket": "b"}
 KEYS = {"access_key": "a", "secret_key": "hunter2"}
-PROXY = "http://proxy.invalid:3128"
-
-
-def backup(**fields):
-    return {"etcd_backup": {"targets": {"far": S3 | fields}}}
-
-
-def process(line):
-    return backup(credentials="process", credential_process=line)
 
 
 def on_nodes(vars_):

@@ -9,7 +9,7 @@ import json
 import pulumi
 import pytest
 
-from etcd_component import BackupArgs, EtcdCluster, inventory, run_stack
+from etcd_component import BackupArgs, EtcdCluster, run_stack
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -17,13 +17,12 @@ from etcd_component.inventory.stack_config import SETTINGS, with_configuration
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.testing import EtcdMocks
-from tests.unit.exported import export, stack_of, state_after
+from tests.unit.adopted_states import FORMER, KEYLESS, adopted
+from tests.unit.exported import export, state_after
+from tests.unit.inventory.samples import ADDRESS, ALL_OFF, load, tree
 from tests.unit.recording import record, recorded
-from tests.unit.resources.test_adopted_settings import FORMER, KEYLESS, adopted
 
-ADDRESS = "10.10.10.10"
 ALL_ON = {"etcd_backup": {}, "etcd_defrag": {}, "ansible_user": "dba"}
-ALL_OFF = {"etcd_install": "package", "etcd_version": "3.6.14", "etcd_rm_data": False}
 EXAMPLES = {
     **{(name,): each.example for name, each in PARAMETERS.items()},
     **{("etcd_backup", each.name): each.example for each in backup_fields.BACKUP_FIELDS},
@@ -37,15 +36,6 @@ EXAMPLES = {
 }
 NOT_UNDER_MOCKS = {"etcd_adopt", "etcd_auth", "ansible_ssh_private_key_file"}
 """They need a running cluster or a key file: see tests/unit/preview and tests/integration/ssh."""
-
-
-def tree(vars_, host=()):
-    return {"etcd": {"hosts": {ADDRESS: {"etcd_seq": 1, **dict(host)}}, "vars": vars_}}
-
-
-def load(vars_, host=(), environ=(), previous=None, **settings):
-    get = {"inventory": tree(vars_, host), **settings}.get
-    return inventory.load(get, dict(environ), offline=True, previous=stack_of(previous))
 
 
 def check(base, path, value):

@@ -17,7 +17,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from dev.authority import Authority, named, pem_of, unlocked
 from etcd_component.inventory.checks import external_ca
 from etcd_component.model.errors import ConfigurationError
-from tests.unit.inventory.test_inventory import group
+from tests.unit.inventory.samples import group
 
 Errors = Callable[..., tuple[ConfigurationError, ...]]
 

@@ -2,7 +2,7 @@
 
 import dataclasses
 import random
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +15,7 @@ from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from tests.unit.inventory.samples import group
 
 Read = Callable[..., tuple[tuple[Cluster, ...], tuple[str, ...]]]
 Errors = Callable[..., tuple[ConfigurationError, ...]]
@@ -29,11 +30,6 @@ THREE = """
       vars:
         etcd_cluster: etcd
 """
-
-
-def group(hosts: Mapping[Any, Any] | None = None, **vars_: Any) -> dict[str, Any]:
-    """An inventory of one group."""
-    return {"etcd": {"hosts": hosts or {"10.10.10.10": {"etcd_seq": 1}}, "vars": vars_}}
 
 
 def numbered(*addresses: Any, **more: Any) -> dict[Any, Any]:

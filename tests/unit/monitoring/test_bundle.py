@@ -10,7 +10,6 @@ import stat
 from collections.abc import Callable
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
@@ -26,23 +25,10 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster, Monito
 from etcd_component.shared.backups.backup import GRACE
 from etcd_component.shared.members.gate import LAG
 from etcd_component.status.member_findings import EXPIRY_DAYS
+from tests.unit.bundles import ADDRESSES, TARGETS, monitored
 from tests.unit.recording import cluster, recorded
 
 DIRECTORY = "/etc/prometheus/etcd"
-ADDRESSES = ["10.10.10.10", "fd00::1", "db.example"]
-TARGETS = ["10.10.10.10:4379", "[fd00::1]:4379", "db.example:4379"]
-
-
-def monitored(name: str = "etcd", **more: Any) -> MonitoredCluster:
-    """A cluster with a member at each kind of address, one of them a learner."""
-    members = tuple(
-        MonitoredMember(f"{name}-{seq}", ip, target, "learner" if seq == 3 else "voter")
-        for seq, (ip, target) in enumerate(zip(ADDRESSES, TARGETS, strict=True), start=1)
-    )
-    result = MonitoredCluster(
-        name, "3.6.14", members, "CAs\n", "certificate\n", "key of a client\n"
-    )
-    return replace(result, **more)
 
 
 def labels(name: str, seq: int, job: str = "etcd") -> dict[str, str]:

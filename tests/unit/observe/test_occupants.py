@@ -14,7 +14,8 @@ from etcd_component.resources import review, run, sdk
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status import nodes
 from tests.unit.exported import stack_of
-from tests.unit.preview.test_removals import THREE, after, etcd
+from tests.unit.models import THREE, etcd
+from tests.unit.states import after_update_to
 
 RENUMBERED = etcd({1: 10, 2: 11, 5: 12})
 
@@ -25,7 +26,7 @@ def holding(name, owner="ours"):
 
 @pytest.fixture(scope="module")
 def previous():
-    record = stack_of(after(etcd(THREE)))
+    record = stack_of(after_update_to(etcd(THREE)))
     return replace(record, clusters={"etcd": replace(record.cluster("etcd"), owner="ours")})
 
 
@@ -74,7 +75,7 @@ def test_no_machine_is_asked_without_a_contest(previous, monkeypatch, members):
 
 
 def test_the_protection_of_a_replaced_member_is_lifted_in_the_state():
-    guarded = stack_of(after(etcd(THREE, safeguard=True)))
+    guarded = stack_of(after_update_to(etcd(THREE, safeguard=True)))
     (error,) = refusals(guarded, [RENUMBERED], occupants={("etcd", "10.10.10.12"): "etcd-5"})
     assert "pulumi state unprotect" in error.fix
 

@@ -11,10 +11,9 @@ from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.values import login_of
 from tests.unit.cli.stacks import state_of
-from tests.unit.cli.test_relogin import relogin_result
 from tests.unit.exported import stack_of
 from tests.unit.recording import cluster, node, recorded
-from tests.unit.resources.test_recorded_login import OTHER_KEY, as_logged_in
+from tests.unit.ssh_logins import OTHER_KEY, as_logged_in, relogin_result
 
 DENIED = failure("admin@host: Permission denied (publickey)", kind=Kind.DENIED)
 SILENT = "Connection timed out"

@@ -7,9 +7,9 @@ import pytest
 from etcd_component.observe import absent
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.state.last_update import parse
+from tests.unit.client_certificates import declared, up
 from tests.unit.exported import record_of
-from tests.unit.plan.test_absent import LOW, RAISED, marked, members
-from tests.unit.plan.test_revocations import declared, up
+from tests.unit.full_cluster import LOW, RAISED, marked, members
 from tests.unit.recording import cluster
 
 

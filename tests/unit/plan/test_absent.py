@@ -8,31 +8,14 @@ from etcd_component import InvalidInventory
 from etcd_component.model import resource_names
 from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.changes import planned_changes
-from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.exported import record_of, state_after
-from tests.unit.observed import answering
+from tests.unit.full_cluster import HIGH, LOW, RAISED, marked, members
 from tests.unit.recording import cluster, record, recorded
-
-LOW, HIGH = 16 << 20, 64 << 20
-RAISED = cluster(5, quota_bytes=HIGH)
 
 
 @pytest.fixture(scope="module")
 def previous():
     return state_after(recorded(cluster(5, quota_bytes=LOW)))
-
-
-def members(*down, quota=LOW):
-    return [
-        ObservedMember(f"etcd-{seq}", seq, error="timeout")
-        if seq in down
-        else answering(f"etcd-{seq}", seq, size=LOW, quota=quota)
-        for seq in range(1, 6)
-    ]
-
-
-def marked(model):
-    return [each.name for each in model.instances if each.is_absent]
 
 
 def test_machines_are_asked_for_a_higher_quota_only(previous):

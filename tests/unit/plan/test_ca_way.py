@@ -13,9 +13,9 @@ from etcd_component.plan import ca_rotation, refused_edits
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, PkiRecord
+from tests.unit.cert_logins import ON, ROTATION, errors, exported
 from tests.unit.exported import stack_of
 from tests.unit.half_done import interrupted
-from tests.unit.plan.test_cert_logins import ON, ROTATION, errors, exported
 from tests.unit.recording import cluster
 
 CAS = {number: Authority(name=f"CA {number}") for number in (1, 2, 3)}

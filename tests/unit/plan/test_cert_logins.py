@@ -14,41 +14,22 @@ from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
-from tests.unit.exported import export, record_of, stack_of
+from tests.unit.cert_logins import (
+    ANOTHER,
+    CAS,
+    FOR_LOGINS,
+    ON,
+    ORDINARY,
+    ROTATION,
+    errors,
+    exported,
+)
+from tests.unit.exported import record_of
 from tests.unit.half_done import interrupted
 from tests.unit.recording import cluster, recorded
 
 KEYS = Permission("readwrite", "prefix", "/app/")
 APP, TOOL = Client("app", "generic", KEYS), Client("tool", "generic", KEYS, login="certificate")
-ORDINARY, FOR_LOGINS, ANOTHER = (sample_ca.generate(for_logins=n > 1)[0] for n in (1, 2, 3))
-CAS = {
-    generated_ca("etcd", n): {"certPem": pem}
-    for n, pem in enumerate((ORDINARY, FOR_LOGINS, ANOTHER), 1)
-}
-ROTATION = [
-    {},
-    {"ca_trusted": (1, 2), "ca_signing": 1},
-    {"ca_trusted": (1, 2), "ca_signing": 2},
-    {"ca_trusted": (2,)},
-]
-ON = {"ca_trusted": (2,), "cert_logins": True}
-
-
-def exported(**settings):
-    """CA 1 is an ordinary one, and CAs 2 and 3 are for logins."""
-    state = export(recorded(cluster(3, **settings), state=CAS), revealed=True)
-    for each in state["deployment"]["resources"]:
-        if each["type"] == resource_types.CA_CERTIFICATE:
-            each["outputs"] |= CAS[each["urn"].rpartition("::")[2]]
-    return state
-
-
-def errors(state, **settings):
-    clusters = [cluster(3, **settings)]
-    found = refused_edits.overriding(stack_of(state), clusters) or refused_edits.of_updates(
-        stack_of(state), clusters
-    )
-    return [*map(str, found)]
 
 
 def common_names(run):

@@ -18,7 +18,7 @@ from etcd_component.status import desired
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Observation
-from tests.unit.cli.test_inspect import on
+from tests.unit.cli.inspections import on
 from tests.unit.exported import export
 from tests.unit.recording import cluster, recorded
 from tests.unit.running import declared, found

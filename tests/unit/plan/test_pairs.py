@@ -4,15 +4,11 @@ The states are made from the resources that the program registers, so these cell
 from the state to the record, through the table and all other refusals, to the preview's words.
 """
 
-import functools
-from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
 
 from etcd_component.advice.remedy import steps
-from etcd_component.model import Instance, Restore
-from etcd_component.model.adoption import Adoption
 from etcd_component.plan import conflicts, refused_edits, restore_refusals
 from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import removals
@@ -20,60 +16,11 @@ from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import parse
 from tests.unit.exported import export, record_of, stack_of
-from tests.unit.half_done import EMPTY, begun, exported, interrupted, interrupted_exports
-from tests.unit.recording import NOW, cluster, node, recorded
+from tests.unit.half_done import begun, exported, interrupted, interrupted_exports
+from tests.unit.models import setting
+from tests.unit.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
+from tests.unit.recording import NOW, recorded
 
-CREATED = cluster(3, root_password=None)
-NAMES = tuple(each.name for each in CREATED.instances)
-
-
-def setting(**values):
-    return lambda model: replace(model, settings=replace(model.settings, **values))
-
-
-def host(seq, **values):
-    def edit(model):
-        instances = (
-            replace(each, **values) if each.seq == seq else each for each in model.instances
-        )
-        return replace(model, instances=tuple(instances))
-
-    return edit
-
-
-def grow(model):
-    seq = max(each.seq for each in model.instances) + 2
-    new = Instance("etcd", seq, node(f"10.10.10.{seq + 9}"))
-    return replace(model, instances=(*model.instances, new))
-
-
-def shrink(model):
-    return replace(model, instances=tuple(each for each in model.instances if each.seq != 3))
-
-
-ADOPTED = setting(adopt="abc", adoption=Adoption("abc", "pigsty", NAMES, "3.6.14"))(CREATED)
-EDITS = {
-    Operation.GROW: grow,
-    Operation.SHRINK: shrink,
-    Operation.RESTART: setting(snapshot_count=4321),
-    Operation.UPGRADE: setting(version="3.7.3"),
-    Operation.DOWNGRADE: setting(version="3.5.35"),
-    Operation.CA_ROTATION: setting(ca_trusted=(1, 2)),
-    Operation.PASSWORD_ROTATION: setting(root_password_generation=2),
-    Operation.MOVE: host(2, node=node("10.10.10.99")),
-    Operation.REJOIN: host(2, rejoin=1),
-    Operation.RESTORE: setting(restore=Restore(1, "etcd-1", survivor="etcd-1")),
-}
-CURES = {
-    Operation.RAISE_QUOTA: setting(quota_bytes=2 * CREATED.settings.quota_bytes),
-    Operation.REMOVE_LOST: host(3, lost=True),
-}
-STARTS = {"created": CREATED, "adopted": ADOPTED}
-BEGUN = [
-    ("created", Operation.CREATE),
-    ("adopted", Operation.ADOPTION),
-    *((start, operation) for start in STARTS for operation in EDITS),
-]
 REFUSED = {
     Operation.CREATE: {Operation.UPGRADE, Operation.DOWNGRADE},
     Operation.ADOPTION: {*EDITS, Operation.REMOVE_LOST}
@@ -91,16 +38,6 @@ REFUSED = {
 each_operation = pytest.mark.parametrize(
     ("start", "operation"), BEGUN, ids=lambda value: getattr(value, "value", value)
 )
-
-
-@functools.cache
-def update(start, operation):
-    """The model that is asked for, the state at each point of its update, and the final state."""
-    model, edit = STARTS[start], EDITS.get(operation)
-    before = exported(model) if edit else EMPTY
-    model = edit(model) if edit else model
-    after = exported(model, before)
-    return model, dict(interrupted(before, after)), parse(after)
 
 
 def refusals(previous, model):

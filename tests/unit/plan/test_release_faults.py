@@ -7,9 +7,9 @@ import pytest
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
-from tests.unit.preview import test_adoption
+from tests.unit.adoption_site import running, site
 
-site = test_adoption.site
+__all__ = ["site"]
 READS, LISTS, STATUS = "lets a user read all keys", "lists its members only", "answers `Status`"
 CREATED = {"etcd_adopt": None}
 
@@ -125,5 +125,5 @@ def test_an_adoption_keeps_such_a_release_but_does_not_upgrade_to_it(site):
     refusal = site.refusal(etcd_version="3.6.9")
     assert "the users that Pigsty creates" in refusal
     assert LISTS not in warning(site, advised_version(refusal))
-    mixed = [test_adoption.running(1, version=each) for each in ("3.6.8", "3.6.9")]
+    mixed = [running(1, version=each) for each in ("3.6.8", "3.6.9")]
     assert running_release.proposed(mixed) == advised_version(refusal)

@@ -7,10 +7,9 @@ from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import describe
 from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
-from tests.unit.preview import test_adoption
-from tests.unit.preview.test_adoption import AFTER_FIRST_MEMBER, address, running
+from tests.unit.adoption_site import AFTER_FIRST_MEMBER, address, running, site
 
-site = test_adoption.site
+__all__ = ["site"]
 NEWEST = releases.newest("3.5")
 
 

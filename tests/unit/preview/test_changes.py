@@ -1,7 +1,6 @@
 """The summary of a preview."""
 
 import dataclasses
-from datetime import UTC, datetime
 from typing import Any
 from unittest import mock
 
@@ -11,7 +10,6 @@ from etcd_component.model import (
     Backup,
     BackupTarget,
     Client,
-    Cluster,
     Instance,
     Monitor,
     Permission,
@@ -23,35 +21,10 @@ from etcd_component.preview.changes.summary import planned
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import export, stack_of, state_after
+from tests.unit.models import with_all, with_instance
+from tests.unit.preview.summaries import NO_CHANGES, NOW, summary
 from tests.unit.recording import cluster, node, recorded
-
-NOW = datetime(2026, 11, 27, tzinfo=UTC)
-NO_CHANGES = "No changes to members, settings, certificates, users or roles."
-
-
-def summary(before: LastUpdate, *clusters: Cluster, monitor: Monitor | None = None) -> str:
-    return planned(stack_of(before), clusters, monitor, (), NOW).text
-
-
-def after(size: int = 1, **settings: Any) -> LastUpdate:
-    """The state after an update to this cluster."""
-    return state_after(recorded(cluster(size, **settings)))
-
-
-def with_all(model: Cluster, **changes: Any) -> Cluster:
-    """The cluster with these changes to all of its instances."""
-    instances = tuple(dataclasses.replace(instance, **changes) for instance in model.instances)
-    return dataclasses.replace(model, instances=instances)
-
-
-def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
-    """The cluster with these changes to one instance."""
-    instances = tuple(
-        dataclasses.replace(instance, **changes) if instance.seq == seq else instance
-        for instance in model.instances
-    )
-    return dataclasses.replace(model, instances=instances)
-
+from tests.unit.states import after
 
 # --- no changes
 

@@ -15,10 +15,10 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import export, record_of, with_client_certificates
-from tests.unit.preview.test_changes import with_all, with_instance
+from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.models import with_all, with_instance
 from tests.unit.recording import cluster, node, recorded
-from tests.unit.resources.test_review_ca import EXPIRED, OTHER, RENEWED, VALID
-from tests.unit.resources.test_saved_plans import with_real_requests
+from tests.unit.saved_plans import with_real_requests
 
 PG = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/"))
 VIP = Client("vip", "vip-manager", Permission("read", "key", "/pg/main/leader"))

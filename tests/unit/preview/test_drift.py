@@ -25,37 +25,28 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Finding, Observation
 from tests.unit.exported import record_of, state_after
+from tests.unit.preview.predictions import observation, state
 from tests.unit.recording import cluster, recorded
-from tests.unit.status.test_status import (
-    exported,
+from tests.unit.status.observations import (
+    DOWN,
     facts,
-    healthy,
     listed_member,
     with_facts,
     with_members,
+    with_members_down,
     with_status,
 )
 
+__all__ = ["observation", "state"]
+
 NO_RESTART = PlannedChanges("3.6.14")
 RESTART = PlannedChanges("3.6.14", restarts=("etcd-1", "etcd-2", "etcd-3"))
-DOWN = {"error": "no answer", "reached": False}
 
 
 @pytest.fixture(autouse=True)
 def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
     """Certificates in these tests are plain text, not PEM."""
     monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-
-
-@pytest.fixture(scope="module")
-def state() -> dict[str, Any]:
-    return exported(cluster(3))
-
-
-@pytest.fixture
-def observation(state: dict[str, Any]) -> Observation:
-    (model,) = desired.read(state, "test")
-    return healthy(model)
 
 
 def drift_warnings(observation: Observation, step: PlannedChanges = NO_RESTART) -> list[str]:
@@ -117,12 +108,6 @@ def test_a_long_list_of_findings_is_shortened(
 
 
 # --- gates
-
-
-def with_members_down(observation: Observation, *seqs: int) -> Observation:
-    for seq in seqs:
-        observation = with_status(observation, seq, **DOWN)
-    return observation
 
 
 def test_a_member_that_has_left_the_cluster_blocks_no_restart(observation: Observation) -> None:

@@ -11,29 +11,15 @@ from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
-from tests.unit.exported import record_of, state_after
-from tests.unit.preview.test_changes import with_instance
-from tests.unit.preview.test_drift import observation, state, with_members_down
-from tests.unit.recording import cluster, recorded
-from tests.unit.status.test_status import with_facts, with_members, with_status
+from tests.unit.exported import record_of
+from tests.unit.models import with_instance
+from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
+from tests.unit.recording import cluster
+from tests.unit.status.observations import with_facts, with_members, with_members_down, with_status
 
-__all__ = ["observation", "state"]
+__all__ = ["observation", "predict", "previous", "state"]
 
-RESTARTED = cluster(3, log_level="warn")
 GROWN = cluster(4)
-
-
-@pytest.fixture(scope="module")
-def previous():
-    return state_after(recorded(cluster(3)))
-
-
-@pytest.fixture
-def predict(previous, monkeypatch):
-    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-    return lambda seen, model: list(
-        refusals(analyze(seen), planned_changes(record_of(previous), model))
-    )
 
 
 def with_alarm(seen, kind):

@@ -24,9 +24,9 @@ from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
 from tests.unit import half_done
 from tests.unit.exported import record_of, stack_of, state_after
-from tests.unit.preview.test_changes import with_instance
+from tests.unit.models import with_instance
 from tests.unit.recording import OWNER, cluster, recorded
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     exported,
     healthy,
     listed_member,

@@ -10,45 +10,28 @@ from typing import Any, NamedTuple
 import pytest
 
 from etcd_component.cli.main import main
-from etcd_component.model import Cluster, Instance, resource_types
+from etcd_component.model import Cluster, resource_types
 from etcd_component.plan.removals import refusals
 from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
 from tests.unit.exported import export, stack_of, state_after
-from tests.unit.recording import cluster, node, recorded
+from tests.unit.models import THREE, cluster_at, etcd
+from tests.unit.recording import recorded
+from tests.unit.states import after_update_to
 
-
-def cluster_at(name: str, members: dict[int, int], **settings: Any) -> Cluster:
-    """A cluster of instances; `members` maps each number to the last part of 10.10.10.N."""
-    instances = tuple(
-        Instance(name, seq, node(f"10.10.10.{host}")) for seq, host in sorted(members.items())
-    )
-    return dataclasses.replace(cluster(1, name, **settings), instances=instances)
-
-
-def etcd(members: dict[int, int], **settings: Any) -> Cluster:
-    return cluster_at("etcd", members, **settings)
-
-
-THREE = {1: 10, 2: 11, 3: 12}
 FIVE = THREE | {4: 13, 5: 14}
-
-
-def after(*models: Cluster) -> LastUpdate:
-    """The state after an update to these clusters."""
-    return state_after(recorded(*models))
 
 
 @pytest.fixture(scope="module")
 def three() -> LastUpdate:
-    return after(etcd(THREE))
+    return after_update_to(etcd(THREE))
 
 
 @pytest.fixture(scope="module")
 def five() -> LastUpdate:
-    return after(etcd(FIVE))
+    return after_update_to(etcd(FIVE))
 
 
 class Removals(NamedTuple):
@@ -98,7 +81,7 @@ def test_a_single_removed_member_is_reported_in_the_singular(three: LastUpdate) 
 
 
 def test_etcd_rm_data_of_the_last_update_applies_to_removed_members() -> None:
-    kept = after(etcd({1: 10, 2: 11}, rm_data=False))
+    kept = after_update_to(etcd({1: 10, 2: 11}, rm_data=False))
     result = removals(kept, [etcd({1: 10}, rm_data=True)])
     assert result.leaving == (
         (
@@ -109,7 +92,7 @@ def test_etcd_rm_data_of_the_last_update_applies_to_removed_members() -> None:
 
 
 def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -> None:
-    both = after(etcd({1: 10}), cluster_at("prod", {1: 20}))
+    both = after_update_to(etcd({1: 10}), cluster_at("prod", {1: 20}))
     assert removals(both, [etcd({1: 10})]).leaving == (
         (
             "cluster prod is destroyed: prod-1 (10.10.10.20) stops; its data in /data/etcd is"
@@ -131,7 +114,9 @@ def test_different_data_directories_are_reported_with_their_nodes() -> None:
     model = etcd({1: 10, 2: 11})
     first, second = model.instances
     elsewhere = dataclasses.replace(first, data_dir="/srv/etcd")
-    (result,) = leaving(stack_of(after(dataclasses.replace(model, instances=(elsewhere, second)))))
+    (result,) = leaving(
+        stack_of(after_update_to(dataclasses.replace(model, instances=(elsewhere, second))))
+    )
     assert "their data in /srv/etcd on 10.10.10.10 and /data/etcd on 10.10.10.11 is del" in result
 
 
@@ -139,7 +124,7 @@ def test_a_lost_member_is_removed_from_the_state_only() -> None:
     model = etcd(THREE)
     *others, last = model.instances
     lost = dataclasses.replace(model, instances=(*others, dataclasses.replace(last, lost=True)))
-    assert removals(after(lost), [etcd({1: 10, 2: 11, 4: 13})]).leaving == (
+    assert removals(after_update_to(lost), [etcd({1: 10, 2: 11, 4: 13})]).leaving == (
         (
             "etcd-3 (10.10.10.12) of cluster etcd, marked etcd_lost, is removed from the state"
             " only; nothing changes on its node"
@@ -220,7 +205,7 @@ def test_the_machine_of_a_lost_member_can_get_a_new_number() -> None:
     model = etcd(THREE)
     *others, last = model.instances
     lost = dataclasses.replace(model, instances=(*others, dataclasses.replace(last, lost=True)))
-    assert removals(after(lost), [etcd({1: 10, 2: 11, 4: 12})]).refusals == ()
+    assert removals(after_update_to(lost), [etcd({1: 10, 2: 11, 4: 12})]).refusals == ()
 
 
 def test_a_member_can_be_replaced_by_a_new_address_and_number(three: LastUpdate) -> None:
@@ -251,7 +236,7 @@ def test_a_renamed_cluster_is_refused_whatever_its_ports(
 
 
 def test_a_renamed_cluster_beside_another_can_be_deleted_by_an_update() -> None:
-    both = after(etcd({1: 10}), cluster_at("prod", {1: 20}))
+    both = after_update_to(etcd({1: 10}), cluster_at("prod", {1: 20}))
     message = refusal_text(
         removals(both, [cluster_at("renamed", {1: 10}), cluster_at("prod", {1: 20})])
     )
@@ -259,7 +244,7 @@ def test_a_renamed_cluster_beside_another_can_be_deleted_by_an_update() -> None:
 
 
 def test_two_renamed_clusters_are_not_sent_to_a_destroy_of_both() -> None:
-    both = after(etcd({1: 10}), cluster_at("prod", {1: 20}))
+    both = after_update_to(etcd({1: 10}), cluster_at("prod", {1: 20}))
     result = removals(both, [cluster_at("first", {1: 10}), cluster_at("second", {1: 20})])
     assert len(result.refusals) == 2
     assert "pulumi destroy" not in refusal_text(result)
@@ -285,7 +270,7 @@ def test_a_cluster_without_members_yet_can_be_renamed() -> None:
 
 
 def test_moving_a_machine_to_another_cluster_in_one_update_is_refused() -> None:
-    both = after(etcd({1: 10, 2: 11}), cluster_at("prod", {1: 20}))
+    both = after_update_to(etcd({1: 10, 2: 11}), cluster_at("prod", {1: 20}))
     larger = cluster_at("prod", {1: 20, 2: 11})
     message = refusal_text(removals(both, [etcd({1: 10}), larger]))
     assert "10.10.10.11: according to the state, this machine is etcd-2, a member" in message
@@ -295,8 +280,8 @@ def test_moving_a_machine_to_another_cluster_in_one_update_is_refused() -> None:
 
 def test_two_clusters_may_share_machines() -> None:
     first, second = etcd({1: 10}), cluster_at("prod", {1: 10})
-    assert removals(after(first), [first, second]) == Removals()
-    result = removals(after(first, second), [second])
+    assert removals(after_update_to(first), [first, second]) == Removals()
+    result = removals(after_update_to(first, second), [second])
     assert result.refusals == ()
     assert "cluster etcd is destroyed" in result.leaving[0]
 
@@ -306,20 +291,20 @@ def test_two_clusters_may_share_machines() -> None:
 
 def test_the_safeguard_is_reported() -> None:
     guarded = etcd(THREE, safeguard=True)
-    (sentence,) = removals(after(guarded), [guarded]).safeguards
+    (sentence,) = removals(after_update_to(guarded), [guarded]).safeguards
     assert sentence == (
         "cluster etcd: etcd_safeguard is on; neither a member nor the cluster can be removed"
     )
     (new,) = removals(LastUpdate(), [guarded]).safeguards
     assert new == sentence + " after this update"
-    assert removals(after(guarded), [etcd(THREE)]).safeguards == ()
+    assert removals(after_update_to(guarded), [etcd(THREE)]).safeguards == ()
 
 
 @pytest.mark.parametrize("safeguard", [True, False])
 def test_the_safeguard_of_the_last_update_blocks_removals(
     safeguard: bool,
 ) -> None:
-    guarded = after(etcd(THREE, safeguard=True))
+    guarded = after_update_to(etcd(THREE, safeguard=True))
     result = removals(guarded, [etcd({1: 10, 2: 11}, safeguard=safeguard)])
     message = refusal_text(result)
     assert (
@@ -335,7 +320,7 @@ def test_the_safeguard_of_the_last_update_blocks_removals(
 
 
 def test_a_renamed_protected_cluster_is_refused_once() -> None:
-    result = removals(after(etcd(THREE, safeguard=True)), [cluster_at("prod", THREE)])
+    result = removals(after_update_to(etcd(THREE, safeguard=True)), [cluster_at("prod", THREE)])
     assert len(result.refusals) == 1
     assert "cannot be renamed" in refusal_text(result)
 
@@ -344,7 +329,7 @@ def test_a_lost_machine_is_not_protected() -> None:
     model = etcd({1: 10, 2: 11}, safeguard=True)
     first, second = model.instances
     lost = dataclasses.replace(model, instances=(first, dataclasses.replace(second, lost=True)))
-    result = removals(after(lost), [etcd({1: 10, 3: 12}, safeguard=True)])
+    result = removals(after_update_to(lost), [etcd({1: 10, 3: 12}, safeguard=True)])
     assert result.refusals == ()
 
 

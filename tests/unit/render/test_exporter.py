@@ -17,8 +17,8 @@ from etcd_component.render import exporter
 from tests.unit.conftest import Read
 from tests.unit.golden import check
 from tests.unit.loading import load_clusters
+from tests.unit.models import instance_at
 from tests.unit.recording import Recording, cluster, recorded
-from tests.unit.render.test_render import instance_at
 
 NAMES = [f"etcd_exporter{end}" for end in (".service", ".timer", ".socket", "@.service")]
 

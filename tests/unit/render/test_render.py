@@ -7,8 +7,8 @@ import yaml
 
 from etcd_component import render
 from etcd_component.etcd_api import minors
-from etcd_component.model import Instance, Login, Node
 from tests.unit.golden import check
+from tests.unit.models import instance_at
 from tests.unit.recording import cluster
 
 
@@ -30,11 +30,6 @@ def test_configured_feature_gates_are_merged_with_the_corruption_checks() -> Non
 def test_the_unit_equals_the_golden_file() -> None:
     model = cluster(3)
     check("etcd.service", render.unit(model, model.instances[0]))
-
-
-def instance_at(address: str) -> Instance:
-    login = Login(address, 22, "root", False, None, None, True, None)
-    return Instance("etcd", 1, Node(address, login))
 
 
 @pytest.mark.parametrize(

@@ -1,56 +1,29 @@
 """Authentication that stays off, a CA without its key, and Pigsty's paths, from edit to preview."""
 
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from unittest import mock
 
 import pytest
 
 from dev.authority import Authority, unlocked
-from etcd_component import InvalidInventory, Review
-from etcd_component.inventory import Configuration
-from etcd_component.model.adoption import Adoption
-from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
+from etcd_component.model.resource_types import CERTIFICATE
 from etcd_component.plan import adopted_settings, adoption
 from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
-from etcd_component.resources import run
-from etcd_component.shared.protocol.result import Result
+from tests.unit.adopted_states import (
+    FORMER,
+    KEYLESS,
+    RECORD,
+    adopted,
+    adopting,
+    refusal,
+)
 from tests.unit.exported import record_of, stack_of, state_after
-from tests.unit.preview.test_changes import with_all
-from tests.unit.recording import cluster, recorded, run_after
+from tests.unit.models import with_all
+from tests.unit.recording import cluster, recorded
 
-FORMER, GENERATED = Authority(), Authority()
-KEPT = FORMER.issue_client(days=400)[0]
-KEYLESS = {"ca_cert": FORMER.pem}
 WITH_KEY = {**KEYLESS, "ca_key": unlocked(FORMER.key)}
 BOTH = {"ca_trusted": ("external", 1), "ca_signing": "external"}
-RECORD = Adoption("1f", members=("etcd-1", "etcd-2"), version="3.6.14", auth=False)
 NOW = datetime.now(UTC)
-
-
-def adopting(**settings):
-    return recorded(cluster(2, adopt="1f", adoption=RECORD, **{"auth": False, **settings}))
-
-
-def adopted(**settings):
-    """The state after an adoption, with real certificates where they are read."""
-    recording = adopting(**settings)
-    if "ca_key" in settings:
-        return state_after(recording)
-    stdout = f"{Result(kept_certificate=KEPT).encode()}kept [etcd-node test done]"
-    previous = state_after(recording, stdout={f"{name}-tls": stdout for name in RECORD.members})
-    pems = {
-        CA_CERTIFICATE: {"certPem": GENERATED.pem},
-        CERTIFICATE: {"caCertPem": GENERATED.pem},
-        PKI: {"bundle": FORMER.pem + GENERATED.pem},
-    }
-    outputs = {key: {**value, **pems.get(key[0], {})} for key, value in previous.outputs.items()}
-    resources = tuple(
-        replace(each, urn=each.urn.replace(CA_CERTIFICATE, f"{PKI}${CA_CERTIFICATE}"))
-        for each in previous.resources
-    )
-    return replace(previous, outputs=outputs, resources=resources)
 
 
 def test_a_new_host_joins_although_it_inherits_etcd_repair():
@@ -58,19 +31,6 @@ def test_a_new_host_joins_although_it_inherits_etcd_repair():
     join = recorded(model, before=adopted(**WITH_KEY)).command("etcd-3-member").inputs
     first, later = (mock_run.read(join[script]).options for script in ("create", "update"))
     assert (first.repair, first.founders, first.new, later.new) == (1, "", True, False)
-
-
-def refusal(previous, size=2, **settings):
-    with (
-        mock.patch.object(run, "current", return_value=run_after(previous)),
-        mock.patch("pulumi.runtime.is_dry_run", return_value=False),
-        mock.patch("etcd_component.resources.sdk.is_mocked", return_value=True),
-    ):
-        try:
-            Review(Configuration((cluster(size, **settings),), (), drift=False))
-        except InvalidInventory as error:
-            return str(error)
-    return ""
 
 
 def preview(previous, **settings):

@@ -16,7 +16,7 @@ from etcd_component.state import saved_plan
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export
 from tests.unit.recording import Recording, record
-from tests.unit.resources.test_saved_plans import assert_conforms, with_real_requests
+from tests.unit.saved_plans import assert_conforms, with_real_requests
 
 KEYS = [Ed25519PrivateKey.generate() for _ in range(2)]
 PEM = formats.Encoding.PEM, formats.PrivateFormat.OpenSSH, formats.NoEncryption()

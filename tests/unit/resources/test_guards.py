@@ -2,17 +2,15 @@
 
 import pulumi
 import pytest
-from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.model import Backup, Client, Monitor, Permission, Restore, resource_types
 from etcd_component.preview import removals
 from etcd_component.state import last_update
 from tests.unit.exported import export, stack_of, state_after
-from tests.unit.recording import Recording, cluster, node, record, recorded
+from tests.unit.recording import FAILED, Recording, cluster, node, record, recorded
 
 CLIENTS = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/")),)
 URN = f"urn:pulumi:test::etcd::{resource_types.CLUSTER}::etcd"
-FAILED = {"stdout": UNKNOWN}
 
 
 def protected(recording):

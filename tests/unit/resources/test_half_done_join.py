@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.unit.plan.test_pairs import CREATED
+from tests.unit.operations import CREATED
 from tests.unit.recording import record
-from tests.unit.resources.test_idle_update import created
+from tests.unit.states import created
 
 
 @pytest.mark.parametrize(("missing", "repeated"), [((), []), (("3-config",), ["etcd-3"])])

@@ -14,14 +14,13 @@ from dev.authority import Authority, unlocked
 from etcd_component import EtcdCluster
 from etcd_component.model import Backup, Monitor, Restore
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export, with_client_certificates
-from tests.unit.plan.test_pairs import ADOPTED, CREATED, EDITS, host, setting
+from tests.unit.models import host, setting
+from tests.unit.operations import ADOPTED, CREATED, EDITS
 from tests.unit.recording import cluster as plain
 from tests.unit.recording import node, recorded
-from tests.unit.resources.test_recorded_login import as_logged_in
+from tests.unit.ssh_logins import as_logged_in
+from tests.unit.states import NEW, created, state
 
-NEW = LastUpdate()
 CA = Authority()
 SHAPES = {
     "five": (5, {}),
@@ -31,15 +30,6 @@ SHAPES = {
     "safeguard": (1, {"etcd_safeguard": True, "etcd_auth_token": "jwt"}),
     "own CA": (1, {"etcd_ca_cert": CA.pem, "etcd_ca_key": unlocked(CA.key)}),
 }
-
-
-def state(recording, without=()):
-    exported = export(recording, revealed=True, without=lambda each: each.name.endswith(without))
-    return parse(with_client_certificates(exported))
-
-
-def created(model=CREATED, without=()):
-    return state(recorded(model, before=NEW, waits=False), without)
 
 
 def differences(*models, before=NEW, **options):

@@ -7,31 +7,12 @@ import pytest
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model.resource_types import COMMAND, INSTANCE
-from etcd_component.state.last_update import LastUpdate, Resource
+from etcd_component.state.last_update import Resource
 from tests.unit import recording
 from tests.unit.exported import state_after
+from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
-ADDRESS = "10.10.10.10"
-
-
-def nodes(*addresses, **more):
-    return {"nodes": [{"seq": at, "address": each} for at, each in enumerate(addresses, 1)], **more}
-
-
-def unknown():
-    return pulumi.Output.from_input(pulumi.UNKNOWN)
-
-
-@pytest.fixture
-def said(monkeypatch):
-    messages = []
-    for level in ("info", "warn"):
-        monkeypatch.setattr(pulumi, level, lambda text, **_: messages.append(text))
-    return messages
-
-
-def record(program, before=None, **options):
-    return recording.record(program=program, before=before or LastUpdate(), **options)
+__all__ = ["said"]
 
 
 def test_member_depends_on_its_own_machine_and_a_consumer_on_the_running_cluster():

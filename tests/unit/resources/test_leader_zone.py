@@ -15,8 +15,8 @@ from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.saved_plan import SavedPlan
 from tests.unit.exported import export, state_after
 from tests.unit.recording import record, recorded
-from tests.unit.resources.test_saved_plans import assert_plan_allows
-from tests.unit.status.test_status import exported
+from tests.unit.saved_plans import assert_plan_allows
+from tests.unit.status.observations import exported
 from tests.unit.zoned import zoned
 
 

@@ -16,9 +16,9 @@ from etcd_component.state.records.left_behind import UNRECORDED
 from etcd_component.status import desired
 from tests.unit import destroying
 from tests.unit.exported import export, record_of, stack_of, state_after
-from tests.unit.preview.test_changes import with_instance
+from tests.unit.models import with_instance
 from tests.unit.recording import cluster, node, record, recorded, run_after
-from tests.unit.status.test_status import exported
+from tests.unit.status.observations import exported
 
 FIRST = Restore(1, "etcd-3", survivor="etcd-3")
 NAMED = "etcd-1 (10.10.10.10) and etcd-2 (10.10.10.11)"

@@ -15,7 +15,7 @@ from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
 from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import exported, interrupted
-from tests.unit.preview.test_changes import with_instance
+from tests.unit.models import with_instance
 from tests.unit.recording import cluster, node, recorded
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"

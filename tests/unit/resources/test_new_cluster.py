@@ -11,7 +11,7 @@ from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.recording import cluster, record, recorded
-from tests.unit.resources.test_recorded_login import LOGINS, as_logged_in, state_of
+from tests.unit.ssh_logins import LOGINS, as_logged_in, state_of
 
 BACKUP = "etcd-1-backup-first"
 MODEL = cluster(3, backup=Backup())

@@ -6,10 +6,9 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.resources import ordering
 from etcd_component.shared.operations.operations import Operation
-from tests.unit.plan.test_pairs import CREATED, EDITS
-from tests.unit.recording import record
-from tests.unit.resources.test_guards import FAILED
-from tests.unit.resources.test_idle_update import created
+from tests.unit.operations import CREATED, EDITS
+from tests.unit.recording import FAILED, record
+from tests.unit.states import created
 
 
 def reader(value):

@@ -12,8 +12,8 @@ from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.preview.changes.summary import planned
 from tests.expiry import redated
 from tests.unit.exported import stack_of, state_after
+from tests.unit.external_cas import after, refusal
 from tests.unit.recording import cluster, node, record, recorded
-from tests.unit.resources.test_review_ca import after, refusal
 
 OWN = Authority()
 VALID, POSTDATED = (redated(OWN.pem, OWN.key, age=age, days=400) for age in (1, -2))

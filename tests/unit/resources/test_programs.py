@@ -12,7 +12,7 @@ from pulumi.runtime.stack import massage
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.resources import inputs, sdk
 from tests.unit import recording
-from tests.unit.resources.test_inputs import ADDRESS, nodes, record
+from tests.unit.resources.programs import ADDRESS, nodes, record
 
 SECRET = "s3cr3t line\n" * 9
 APART = {"port": 3379, "peer_port": 3380, "data": "/data/two"}

@@ -6,8 +6,8 @@ from etcd_component import EtcdCluster
 from etcd_component.state.last_update import parse
 from tests.unit import recording
 from tests.unit.exported import export
-from tests.unit.inventory.test_credentials_and_proxy import PROXY, process
-from tests.unit.resources.test_inputs import ADDRESS, nodes, record, said, unknown
+from tests.unit.inventory.samples import PROXY, process
+from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
 __all__ = ["said"]
 

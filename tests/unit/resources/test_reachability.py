@@ -10,7 +10,7 @@ import pytest
 from etcd_component.resources import reachability
 from etcd_component.status import relay
 from tests.unit.exported import record_of, state_after
-from tests.unit.preview.test_changes import with_all
+from tests.unit.models import with_all
 from tests.unit.recording import cluster, recorded
 
 Answers = Callable[[Mapping[str, OSError]], None]

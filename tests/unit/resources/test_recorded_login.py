@@ -5,38 +5,19 @@ from typing import Any
 
 import pytest
 
-from etcd_component.model import Cluster, Login
-from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export
-from tests.unit.recording import PASSWORD, PRIVATE_KEY, Recording, Registered, cluster, recorded
-
-OTHER_KEY = "-----BEGIN OPENSSH PRIVATE KEY----- of a colleague"
-COMMAND, COPY = REMOTE = ("command:remote:Command", "command:remote:CopyToRemote")
-
-
-def state_of(recording: Recording, *, revealed: bool = True, silent: str = "") -> LastUpdate:
-    """The state after this update. The Command `silent` has no output that proves its run."""
-    return last_update.parse(export(recording, stdout={silent: ""}, revealed=revealed))
-
-
-def as_logged_in(model: Cluster, **login: Any) -> Cluster:
-    """The same cluster with another SSH login."""
-    instances = [
-        dataclasses.replace(
-            instance,
-            node=dataclasses.replace(
-                instance.node, login=dataclasses.replace(instance.node.login, **login)
-            ),
-        )
-        for instance in model.instances
-    ]
-    return dataclasses.replace(model, instances=tuple(instances))
-
-
-def again(model: Cluster, before: LastUpdate, **more: Any) -> Recording:
-    """Registers a cluster on a stack with a state."""
-    return recorded(model, before=before, **more)
+from tests.unit.recording import PASSWORD, PRIVATE_KEY, Recording, Registered, cluster
+from tests.unit.ssh_logins import (
+    COMMAND,
+    COPY,
+    LOGINS,
+    OTHER_KEY,
+    REMOTE,
+    again,
+    as_logged_in,
+    dialling,
+    state_of,
+)
 
 
 def changed(before: Recording, after: Recording) -> set[str]:
@@ -48,11 +29,6 @@ def changed(before: Recording, after: Recording) -> set[str]:
     } & dialling(after)
 
 
-def dialling(recording: Recording) -> set[str]:
-    """Names of the resources that connect to a machine when they are updated."""
-    return {*recording.node_commands, *(name for kind, name in recording.resources if kind == COPY)}
-
-
 def _compared(resource: Registered) -> dict[str, Any]:
     return {
         key: value for key, value in resource.inputs.items() if key not in resource.ignore_changes
@@ -61,18 +37,6 @@ def _compared(resource: Registered) -> dict[str, Any]:
 
 def connection(recording: Recording, name: str, kind: str = COMMAND) -> Any:
     return recording.resources[kind, name].inputs["connection"]["value"]
-
-
-LOGINS: list[dict[str, Any]] = [
-    {"private_key": OTHER_KEY},
-    {"private_key": OTHER_KEY, "private_key_passphrase": "a passphrase"},
-    {"private_key": None, "agent": True},
-    {"user": "colleague"},
-    {"user": "root", "sudo": False},
-    {"bastion": Login("10.0.0.1", 22, "hop", False, OTHER_KEY, None, False, "ssh-ed25519 BBBB")},
-    {"host_key": "ecdsa-sha2-nistp256 AAAA"},
-    {"host_key": None},
-]
 
 
 @pytest.mark.parametrize("login", LOGINS, ids="-".join)

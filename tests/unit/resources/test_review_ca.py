@@ -2,35 +2,16 @@
 
 from dataclasses import replace
 from datetime import UTC, datetime
-from unittest import mock
 
 import pytest
 
-from dev.authority import Authority, unlocked
-from etcd_component import InvalidInventory, Review
-from etcd_component.inventory import Configuration
+from dev.authority import Authority
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
-from etcd_component.resources import run
-from tests.expiry import redated
 from tests.unit.exported import record_of, stack_of, state_after
-from tests.unit.recording import cluster, record, recorded, run_after
-
-OWN = Authority()
-
-
-def external(authority=OWN, days=30, key_id=None):
-    pem = redated(authority.pem, authority.key, key_id, days=days)
-    return {"ca_cert": pem, "ca_key": unlocked(authority.key)}
-
-
-VALID, EXPIRED, RENEWED = external(key_id=b"1"), external(days=-1), external(days=400)
-OTHER = external(Authority())
-
-
-def after(**settings):
-    return state_after(recorded(cluster(3, **settings)))
+from tests.unit.external_cas import EXPIRED, OTHER, OWN, RENEWED, VALID, after, external, refusal
+from tests.unit.recording import cluster, record, recorded
 
 
 def after_expiry_of_generated(**settings):
@@ -38,18 +19,6 @@ def after_expiry_of_generated(**settings):
     names = {CA_CERTIFICATE: {"certPem": pem}, CERTIFICATE: {"caCertPem": pem}}
     outputs = {key: {**value, **names.get(key[0], {})} for key, value in previous.outputs.items()}
     return replace(previous, outputs=outputs)
-
-
-def refusal(previous, size=3, **settings):
-    with (
-        mock.patch.object(run, "current", return_value=run_after(previous)),
-        mock.patch("pulumi.runtime.is_dry_run", return_value=False),
-    ):
-        try:
-            Review(Configuration((cluster(size, **settings),), (), drift=False))
-        except InvalidInventory as error:
-            return str(error)
-    return ""
 
 
 @pytest.mark.parametrize(

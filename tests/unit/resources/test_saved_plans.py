@@ -17,11 +17,16 @@ from pulumi.runtime.rpc import UNKNOWN
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Monitor as MonitorModel
 from etcd_component.model import resource_types
-from etcd_component.render import csr, sample_ca
+from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export, state_after
 from tests.unit.recording import NOW, SECRET, node, record, recorded
-from tests.unit.test_release_0_2 import INVENTORY, PREVIOUS
+from tests.unit.saved_plans import (
+    assert_keeps_its_plan,
+    assert_plan_allows,
+    with_real_requests,
+)
+from tests.unit.stored_by_0_2 import INVENTORY, PREVIOUS
 
 CLOCK = "command:local:Command", "etcd-clock"
 CLIENT = {"kind": "patroni", "prefix": "/pg/"}
@@ -53,36 +58,6 @@ def model(cluster):
 @pytest.fixture
 def running(model):
     return parse(export(recorded(model(), before=LastUpdate()), revealed=True))
-
-
-def filled(planned, actual):
-    """`planned` with the actual values in place of unknown ones."""
-    if planned == UNKNOWN:
-        return actual
-    if isinstance(planned, dict) and isinstance(actual, dict):
-        return {key: filled(value, actual.get(key)) for key, value in planned.items()}
-    if isinstance(planned, list) and isinstance(actual, list):
-        return [filled(*pair) for pair in zip(planned, actual, strict=True)]
-    return planned
-
-
-def assert_conforms(plan, update):
-    assert plan.keys() == update.keys()
-    for key, actual in update.items():
-        if key[0].startswith("command:"):
-            # The plugin would put an empty secret into the plan.
-            assert f'"value": "{UNKNOWN}"' not in json.dumps(plan[key].inputs), key
-        inputs = filled(plan[key].inputs, actual.inputs)
-        outputs = filled(plan[key].outputs, actual.outputs)
-        assert (inputs, outputs) == (actual.inputs, actual.outputs), key
-        assert replace(plan[key], inputs=inputs, outputs=outputs) == actual
-
-
-def assert_keeps_its_plan(model, **options):
-    plan = record(model, preview=True, waits=False, **options).resources
-    update = record(model, waits=False, now=NOW + 1000, **options).resources
-    assert record(model, waits=False, now=NOW + 2000, **options).resources == update
-    assert_conforms(plan, update)
 
 
 def test_a_new_cluster_and_its_monitor_keep_their_plan(model):
@@ -149,22 +124,6 @@ def test_a_plan_leaves_the_id_of_a_new_machine_open(model, previewed):
     plan = record(replace(model(1), instances=(first,)), preview=True, before=LastUpdate())
     outputs = plan.resources["etcd-component:index:Instance", "etcd-1"].outputs
     assert outputs["resource_ids"] == UNKNOWN
-
-
-def assert_plan_allows(program, before, **options):
-    """`program` takes a function that makes a value the output of a resource that is yet to run."""
-
-    def run(preview):
-        def late(value):
-            return pulumi.Output.from_input(pulumi.UNKNOWN if preview else value)
-
-        return record(
-            program=lambda: program(late), before=before, preview=preview, waits=False, **options
-        )
-
-    plan = run(preview=True).resources
-    assert_conforms(plan, run(preview=False).resources)
-    return plan
 
 
 def with_outputs(late, size=2, **more):
@@ -255,17 +214,6 @@ LATE_VALUES = {
     },
     "mirror": lambda late: {"archive_url": late(MIRROR)},
 }
-
-
-def with_real_requests(state):
-    """The recording has JSON in place of signing requests."""
-    key, outputs = sample_ca.generate()[1], dict(state.outputs)
-    for name, each in state.outputs.items():
-        if each.get("certRequestPem", "").startswith("{"):
-            names = json.loads(each["certRequestPem"])
-            del names["key"]
-            outputs[name] = {**each, "certRequestPem": csr.request(key, **names)}
-    return replace(state, outputs=outputs)
 
 
 @pytest.mark.parametrize("value", LATE_VALUES)

@@ -3,16 +3,7 @@
 from etcd_component.model import Backup, Monitor
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export
-from tests.unit.recording import cluster, node, record
-
-
-def awaited(recording, key):
-    found, todo = set(), [key]
-    while todo:
-        new = recording.resources[todo.pop()].needs - found
-        found |= new
-        todo += new
-    return found
+from tests.unit.recording import awaited, cluster, node, record
 
 
 def test_every_resource_waits_for_its_dependencies_of_the_first_update():

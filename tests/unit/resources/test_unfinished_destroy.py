@@ -11,22 +11,19 @@ from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.failures import Kind, failure
-from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.last_update import parse
 from tests.unit import destroying
+from tests.unit.destroying import THREE, created, only_nodes_left
 from tests.unit.exported import record_of, stack_of
-from tests.unit.preview.test_changes import summary, with_instance
+from tests.unit.models import with_instance
+from tests.unit.preview.summaries import summary
 from tests.unit.recording import cluster, node, record, recorded
-from tests.unit.test_release_0_2 import STATE as STATE_OF_0_2
+from tests.unit.stored_by_0_2 import STATE as STATE_OF_0_2
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
-THREE = cluster(3)
 MOVED = with_instance(THREE, 1, node=node(NEW))
 RENUMBERED = replace(THREE, instances=(*THREE.instances[1:], Instance("etcd", 4, node(OLD))))
 TAKEN_BACK = "Cluster etcd: an unfinished destroy is taken back: "
-
-
-def created(model=THREE):
-    return recorded(model, waits=False, before=LastUpdate())
 
 
 @pytest.fixture(scope="module")
@@ -192,16 +189,6 @@ def test_a_user_cannot_be_removed_by_the_update_that_takes_the_destroy_back():
     assert refused_edits.of_updates(stack_of(state), [model]) == []
     (error,) = refused_edits.of_updates(stack_of(state), [THREE])
     assert "user app cannot be removed in an update that takes back" in str(error)
-
-
-def only_nodes_left(recording):
-    """All guards have failed in a destroy with --continue-on-error."""
-    kept = ("-guard", "-node", "-agent", "-login", "-origin", "-owner")
-    is_step = lambda kind: not kind.startswith("etcd-")  # noqa: E731
-    return destroying.without(
-        recording,
-        {key for key in recording.resources if is_step(key[0]) and not key[1].endswith(kept)},
-    )
 
 
 def test_members_whose_credentials_are_deleted_are_not_taken_for_a_new_cluster():

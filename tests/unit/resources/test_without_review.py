@@ -8,9 +8,8 @@ import pytest
 from etcd_component.model import resource_types
 from etcd_component.state.last_update import Resource
 from tests.unit.exported import state_after
-from tests.unit.recording import cluster, record, recorded
-from tests.unit.resources.test_guards import FAILED
-from tests.unit.test_release_0_2 import PREVIOUS
+from tests.unit.recording import FAILED, cluster, record, recorded
+from tests.unit.stored_by_0_2 import PREVIOUS
 
 
 def test_cluster_is_not_deleted_when_its_successor_fails():

@@ -9,8 +9,8 @@ from etcd_component.observe import logins
 from etcd_component.resources import lost_connections
 from etcd_component.ssh import client
 from etcd_component.status import nodes
+from tests.unit.local_shell import NODE, with_start_file
 from tests.unit.recording import cluster, record
-from tests.unit.status.test_relay import NODE, with_start_file
 
 
 def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):

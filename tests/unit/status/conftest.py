@@ -5,7 +5,7 @@ import pytest
 from etcd_component.status import desired
 from etcd_component.status.results import Observation
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import exported, healthy
+from tests.unit.status.observations import exported, healthy
 
 
 @pytest.fixture(scope="module")

@@ -1,38 +1,28 @@
 """The findings of `status` about full disks, and about backups that outgrow theirs."""
 
-import ssl
-
 import pytest
 
 from etcd_component.advice.remedy import UP, Action
-from etcd_component.status import desired, formats
+from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import ExitStatus
-from tests.unit.recording import cluster
-from tests.unit.shared.space.test_disk import GIB, MIB, disk
-from tests.unit.status.test_status import exported, healthy, with_facts, with_status
+from tests.unit.disks import GIB, MIB, disk
+from tests.unit.status.observations import (
+    members,
+    plain_certificates,
+    with_facts,
+    with_status,
+)
+from tests.unit.status.reports import keys
+
+__all__ = ["plain_certificates"]
 
 LAST_WORDS = {"unit": "activating", "crash": "failed to save snapshot", "crash_kind": "data"}
-
-
-@pytest.fixture(autouse=True)
-def plain_certificates(monkeypatch):
-    """Certificates in these tests are plain text, not PEM."""
-    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-
-
-def members(count):
-    (desired_cluster,) = desired.read(exported(cluster(count)), "test")
-    return healthy(desired_cluster)
 
 
 def down(observation, seq, free):
     observation = with_status(observation, seq, error="nothing listens there")
     return with_facts(observation, seq, disks=(disk(8 * GIB, free, MIB, stored=GIB),), **LAST_WORDS)
-
-
-def keys(report):
-    return [(finding.member, finding.key) for finding in report.findings]
 
 
 @pytest.mark.parametrize(("count", "full"), [(1, [1]), (3, [2]), (3, [1, 2, 3])])

@@ -10,8 +10,9 @@ from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status import fix
 from etcd_component.status.analysis import analyze
 from etcd_component.status.nodes import failure_reason
-from tests.unit.status.test_situation import NO_LEADER, off
-from tests.unit.status.test_status import plain_certificates, with_status  # noqa: F401
+from tests.unit.status.observations import NO_LEADER, off, plain_certificates, with_status
+
+__all__ = ["plain_certificates"]
 
 GATE = Login("gate", 22, "hop", host_key="ssh-ed25519 AAAA")
 LOGIN = replace(GATE, host="node", user="admin", sudo=True, bastion=GATE)

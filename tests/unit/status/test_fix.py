@@ -21,15 +21,20 @@ from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status import fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
-from tests.unit.status.test_situation import NO_LEADER, off, silent, with_nospace
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
+    NO_LEADER,
     NOW,
-    plain_certificates,  # noqa: F401
+    during,
+    off,
+    plain_certificates,
+    silent,
     with_facts,
     with_members,
+    with_nospace,
     with_status,
 )
-from tests.unit.status.test_unfinished import during
+
+__all__ = ["plain_certificates"]
 
 
 def down(**facts):

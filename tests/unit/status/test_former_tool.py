@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.unit.status.test_lost_data import REPAIR, edits, finding_of, plain_certificates, three
-from tests.unit.status.test_status import with_facts
+from tests.unit.status.observations import plain_certificates, three, with_facts
+from tests.unit.status.reports import REPAIR, edits, finding_of
 
 __all__ = ["plain_certificates"]
 

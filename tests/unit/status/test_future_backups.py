@@ -13,14 +13,16 @@ from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.future_backups import future_findings
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     DAY,
     NOW,
     exported,
     healthy,
-    plain_certificates,  # noqa: F401 - a fixture
+    plain_certificates,
     with_facts,
 )
+
+__all__ = ["plain_certificates"]
 
 PAST, FUTURE = (str(BackupName(int(NOW) + days * DAY, 7, "etcd", "0123abcd")) for days in (-1, 3))
 FILES = [name + end for name in (PAST, FUTURE) for end in (".db", ".json", ".verified.json")]

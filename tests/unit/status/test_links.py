@@ -15,8 +15,8 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from tests.unit.exported import stack_of
-from tests.unit.preview.test_gates import RESTARTED, observation, predict, previous, state
-from tests.unit.status.test_status import plain_certificates, with_facts, with_status
+from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
+from tests.unit.status.observations import plain_certificates, with_facts, with_status
 
 __all__ = ["observation", "plain_certificates", "predict", "previous", "state"]
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import ssl
 from typing import Any
 
 import pytest
@@ -13,39 +12,27 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.protocol.facts import Facts, HiddenData
 from etcd_component.ssh import client
-from etcd_component.status import desired, formats, nodes
+from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
-from etcd_component.status.results import Finding, Observation
+from etcd_component.status.results import Observation
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     exported,
     facts,
     healthy,
     listed_member,
+    plain_certificates,
+    three,
     with_facts,
     with_status,
 )
+from tests.unit.status.reports import REPAIR, edits, finding_of
+
+__all__ = ["plain_certificates"]
 
 TOCOMMIT = "tocommit(113) is out of range [lastIndex(8)]. Was the raft log corrupted?"
 SILENT = {"error": "nothing listens there"}
-
-
-@pytest.fixture(autouse=True)
-def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Certificates in these tests are plain text, not PEM."""
-    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-
-
-def three(**second: Any) -> Observation:
-    """Three healthy members, the second declared with these fields."""
-    declared = cluster(3)
-    hosts = [*declared.instances]
-    hosts[1] = dataclasses.replace(hosts[1], **second)
-    (desired_cluster,) = desired.read(
-        exported(dataclasses.replace(declared, instances=tuple(hosts))), "test"
-    )
-    return healthy(desired_cluster)
 
 
 def crashed(observation: Observation, message: str, kind: str) -> Observation:
@@ -60,17 +47,7 @@ def wiped(observation: Observation, **changes: Any) -> Observation:
     return with_status(bare, 2, **SILENT)
 
 
-def finding_of(observation: Observation, key: str) -> Finding:
-    (result,) = (finding for finding in analyze(observation).findings if finding.key == key)
-    return result
-
-
-def edits(observation: Observation) -> list[str]:
-    return list(formats.edits(analyze(observation)))
-
-
 REJOIN = ["10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 }"]
-REPAIR = ["10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"]
 
 
 @pytest.mark.parametrize(

@@ -18,9 +18,9 @@ from etcd_component.shared.diagnosis.machine_readings import (
 from etcd_component.shared.diagnosis.readings import Readings, Unknown
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import RemedyKind
-from tests.unit.shared.space.test_disk import GIB, MIB, disk
-from tests.unit.status.test_disks import keys, members, plain_certificates
-from tests.unit.status.test_status import with_facts, with_status
+from tests.unit.disks import GIB, MIB, disk
+from tests.unit.status.observations import members, plain_certificates, with_facts, with_status
+from tests.unit.status.reports import keys
 
 __all__ = ["plain_certificates"]
 

@@ -4,12 +4,10 @@ from dataclasses import replace
 
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
-from tests.unit.status.test_status import (
-    plain_certificates,  # noqa: F401 - a fixture
-    with_facts,
-    with_status,
-)
-from tests.unit.test_printed_text import HOSTILE
+from tests.unit.hostile_text import HOSTILE
+from tests.unit.status.observations import plain_certificates, with_facts, with_status
+
+__all__ = ["plain_certificates"]
 
 
 def test_the_report_quotes_nodes_as_text_at_any_width(well):

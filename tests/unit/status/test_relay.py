@@ -1,8 +1,6 @@
 """Members whose client port is closed to this machine. A local shell stands for `ssh`."""
 
 import socket
-import subprocess
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -10,24 +8,8 @@ import pytest
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.ssh import Login
-from etcd_component.ssh.client import SshClient
 from etcd_component.status import members, relay, survey
-
-NODE = SshClient(Path("/nowhere"), Login("node", 22, "root"))
-
-
-def with_start_file(monkeypatch, text):
-    """Run commands in a local shell that runs `text` first. Returns the list of its processes."""
-    started = []
-
-    def start(_, *arguments, **streams):
-        argv = ["sh", "-c", f"{text}\n{arguments[-1]}"]
-        started.append(subprocess.Popen(argv, start_new_session=True, **streams))
-        return started[-1]
-
-    monkeypatch.setattr(SshClient, "start", start)
-    return started
+from tests.unit.local_shell import NODE, with_start_file
 
 
 def test_bytes_pass_unchanged_after_the_output_of_start_files(monkeypatch):

@@ -9,12 +9,10 @@ from etcd_component.shared.protocol.facts import FormerMember
 from etcd_component.status import formats, members, survey
 from etcd_component.status.analysis import analyze
 from tests.unit.observed import answering
-from tests.unit.status.test_status import (
-    findings,
-    plain_certificates,  # noqa: F401
-    with_facts,
-    with_status,
-)
+from tests.unit.status.observations import plain_certificates, with_facts, with_status
+from tests.unit.status.reports import findings
+
+__all__ = ["plain_certificates"]
 
 OLD = FormerMember("etcd-9", "https://10.10.10.18:2379", 99)
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from dev.authority import Authority
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
-from etcd_component.etcd_api.members import Alarm, Member
+from etcd_component.etcd_api.members import Member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.shared.space.disk import Disk
@@ -17,33 +17,21 @@ from etcd_component.status import fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from tests.expiry import redated
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
+    NO_LEADER,
     NOW,
-    plain_certificates,  # noqa: F401
+    booted,
+    off,
+    plain_certificates,
+    silent,
     with_facts,
+    with_nospace,
     with_status,
 )
 
+__all__ = ["plain_certificates"]
+
 OF_THE_QUORUM = {Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER, Trouble.NO_QUORUM}
-NO_LEADER = {"healthy": False, "reason": "RAFT NO LEADER", "has_leader": False, "is_leader": False}
-
-
-def silent(seen, seq):
-    return with_status(seen, seq, error="no answer", reached=False)
-
-
-def off(seen, *seqs):
-    for seq in seqs:
-        seen = replace(silent(seen, seq), facts={**seen.facts, f"etcd-{seq}": "timed out"})
-    return seen
-
-
-def booted(seen, seq, **facts):
-    """Its etcd has started without a quorum, so its client port does not answer."""
-    return replace(
-        with_facts(silent(seen, seq), seq, unit="activating", **facts),
-        status=ClusterStatus(error="no voter with a leader is reachable"),
-    )
 
 
 def of_member(report, name):
@@ -95,10 +83,6 @@ def test_a_voter_is_away_only_if_it_is_not_seen_running(well):
     # The first member has a quorum, so one of the others serves.
     assert analyze(off(well, 2, 3)).situation.troubles == away
     assert analyze(off(well, 1, 2, 3)).situation == Situation()
-
-
-def with_nospace(seen):
-    return replace(seen, status=replace(seen.status, alarms=(Alarm(1, "NOSPACE"),)))
 
 
 def test_the_remedy_of_the_table_replaces_advice_that_would_be_refused(well):

@@ -11,12 +11,10 @@ from etcd_component.preview.drift_warnings import warnings
 from etcd_component.status import fix, formats, members, survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
-from tests.unit.status.test_status import (
-    findings,
-    plain_certificates,  # noqa: F401
-    with_facts,
-    with_status,
-)
+from tests.unit.status.observations import plain_certificates, with_facts, with_status
+from tests.unit.status.reports import findings
+
+__all__ = ["plain_certificates"]
 
 SIDES = [["etcd-1"], ["etcd-2", "etcd-3"]]
 

@@ -6,9 +6,9 @@ from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
 from etcd_component.shared.members.next_start import DATA, DATABASE, INSTALLATION, MACHINE, Obstacle
 from etcd_component.status import desired, fix
 from etcd_component.status.analysis import analyze
-from tests.unit.preview.test_gates import RESTARTED, observation, predict, previous, state
+from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     exported,
     healthy,
     plain_certificates,

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-import hashlib
 import json
 import re
-import ssl
 import stat
 import subprocess
 import sys
@@ -21,10 +19,9 @@ from etcd_component.cli import main as command_line
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.resource_types import CLUSTER, COMMAND, STASH
-from etcd_component.remote_agent import agent_file, mock_run
+from etcd_component.model.resource_types import CLUSTER
+from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.ssh import client
@@ -32,73 +29,36 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from etcd_component.status import access, desired, formats, survey
 from etcd_component.status.analysis import analyze
-from etcd_component.status.desired import DesiredCluster, DesiredMember
+from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.facts import parse
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import ExitStatus, Observation, RemedyKind, Report
 from etcd_component.status.unfinished import key_of
-from tests.unit.observed import answering
-from tests.unit.recording import PASSWORD, PRIVATE_KEY, SECRET, Registered, cluster, recorded
+from tests.unit.recording import PASSWORD, PRIVATE_KEY, cluster
+from tests.unit.status.observations import (
+    DAY,
+    NOW,
+    digest,
+    exported,
+    facts,
+    healthy,
+    listed_member,
+    plain_certificates,
+    with_facts,
+    with_members,
+    with_status,
+)
+from tests.unit.status.reports import findings
 
-NOW = 1_800_000_000.0
-DAY = 86400
+__all__ = ["plain_certificates"]
+
 BASTION = model.Login("gate", 2222, "ops", False, "GATE KEY", None, False, "ssh-ed25519 GATE")
-
-
-def exported(*models: model.Cluster) -> dict[str, Any]:
-    """The state that an update with these clusters leaves, as Pulumi exports it."""
-    pem_outputs = {
-        "LocallySignedCert": "certPem",
-        "SelfSignedCert": "certPem",
-        "PrivateKey": "privateKeyPem",
-    }
-
-    def above(parent: str) -> str:
-        return (
-            "etcd-component:index:Instance$"
-            if ("etcd-component:index:Instance", parent) in registered
-            else ""
-        )
-
-    def outputs(kind: str, resource: Registered) -> dict[str, Any]:
-        if kind == COMMAND:
-            return {"stdout": mock_run.output(resource.inputs)}
-        return {"output": resource.inputs["input"]} if kind == STASH else resource.outputs
-
-    registered = recorded(*models).resources
-    resources = [
-        {
-            "urn": f"urn:pulumi:test::etcd::{CLUSTER}${above(resource.parent)}{kind}::{name}",
-            "type": kind,
-            "parent": f"urn:pulumi:test::etcd::parent::{resource.parent}",
-            "inputs": hidden(resource.inputs),
-            "dependencies": [
-                f"urn:pulumi:test::etcd::{kind}::{name}" for kind, name in resource.needs
-            ],
-            "outputs": {
-                (pem_output := pem_outputs[kind.rpartition(":")[2]]): f"{pem_output} of {name}\n"
-            }
-            if kind.rpartition(":")[2] in pem_outputs
-            else hidden(outputs(kind, resource)),
-        }
-        for (kind, name), resource in registered.items()
-    ]
-    return {"resources": [{"type": "pulumi:pulumi:Stack", "urn": "a::b"}, *resources]}
 
 
 def test_a_role_may_be_named_like_a_command_of_an_instance() -> None:
     role = model.Role("1-config", ())
     (desired_cluster,) = desired.read(exported(cluster(1, roles=(role,))), "test")
     assert [member.name for member in desired_cluster.members] == ["etcd-1"]
-
-
-def hidden(value: Any) -> Any:
-    """A value as the state has it: a secret is wrapped, as JSON."""
-    if isinstance(value, dict):
-        if SECRET in value and "value" in value:
-            return {SECRET: value[SECRET], "plaintext": json.dumps(hidden(value["value"]))}
-        return {key: hidden(each) for key, each in value.items()}
-    return [hidden(each) for each in value] if isinstance(value, list) else value
 
 
 @pytest.fixture(scope="module")
@@ -314,103 +274,6 @@ def test_the_repr_of_a_cluster_shows_no_secret(three: DesiredCluster) -> None:
 
 
 # ---- findings
-
-
-@pytest.fixture(autouse=True)
-def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Certificates in these tests are plain text, not PEM."""
-    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-
-
-def member_status(member: DesiredMember, **more: Any) -> ObservedMember:
-    assert member.files is not None
-    fields: dict[str, Any] = {
-        "certificate": member.files.certificate.encode(),
-        "expires": NOW + 400 * DAY,
-        "healthy": True,
-        "id": int(member.name[-1]),
-        "version": "3.6.14",
-        "cluster_version": "3.6.0",
-        "is_leader": member.name == "etcd-1",
-        "has_leader": True,
-        "index": 5000,
-        "applied": 5000,
-        "size": 2 * 1024**2,
-        "in_use": 1024**2,
-        "quota": 8 * 1024**3,
-    }
-    return answering(**fields | more)
-
-
-def listed_member(member: DesiredMember, **more: Any) -> ListedMember:
-    own = ListedMember(int(member.name[-1]), member.name, (member.peer_url,), (member.client_url,))
-    return dataclasses.replace(own, **more)
-
-
-def digest(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()
-
-
-def facts(member: DesiredMember, **more: Any) -> Facts:
-    files = member.files
-    assert files is not None
-    healthy_facts = Facts(
-        owner=files.owner,
-        program=files.program,
-        stage="joined",
-        data="whole",
-        unit="active",
-        version="3.6.14",
-        reported="3.6.14",
-        configuration=files.settings,
-        settings=files.settings,
-        unit_file=files.unit,
-        ca=digest(files.ca),
-        certificate=digest(files.certificate),
-        revoked=files.revoked,
-    )
-    return dataclasses.replace(healthy_facts, **more)
-
-
-def healthy(desired_cluster: DesiredCluster) -> Observation:
-    """An observation without findings."""
-    return Observation(
-        desired_cluster,
-        {member.client_url: member_status(member) for member in desired_cluster.members},
-        ClusterStatus(tuple(listed_member(member) for member in desired_cluster.members)),
-        {member.name: facts(member) for member in desired_cluster.members},
-        NOW,
-    )
-
-
-def with_status(observation: Observation, seq: int, **more: Any) -> Observation:
-    member = observation.cluster.members[seq - 1]
-    changed = (
-        ObservedMember(**{"reached": True} | more)
-        if "error" in more
-        else member_status(member, **more)
-    )
-    return dataclasses.replace(
-        observation, members={**observation.members, member.client_url: changed}
-    )
-
-
-def with_facts(observation: Observation, seq: int, **more: Any) -> Observation:
-    member = observation.cluster.members[seq - 1]
-    return dataclasses.replace(
-        observation, facts={**observation.facts, member.name: facts(member, **more)}
-    )
-
-
-def with_members(observation: Observation, *members: ListedMember, **more: Any) -> Observation:
-    return dataclasses.replace(observation, status=ClusterStatus(members, **more))
-
-
-def findings(observation: Observation) -> list[tuple[str, str, str]]:
-    return [
-        (finding.key, finding.member, finding.kind.value)
-        for finding in analyze(observation).findings
-    ]
 
 
 def test_a_cluster_without_drift_is_healthy(three: DesiredCluster) -> None:

@@ -11,13 +11,15 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import Observation
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     listed_member,
-    plain_certificates,  # noqa: F401
+    plain_certificates,
     with_facts,
     with_members,
     with_status,
 )
+
+__all__ = ["plain_certificates"]
 
 UP = {"kind": "command", "line": "pulumi up", "instance": ""}
 

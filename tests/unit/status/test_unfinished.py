@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit
-from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status import desired, fix, formats
 from etcd_component.status.analysis import analyze
@@ -14,34 +14,29 @@ from etcd_component.status.results import Observation
 from etcd_component.status.unfinished import key_of
 from tests.unit.destroying import layers
 from tests.unit.recording import PASSWORD, cluster, record
-from tests.unit.status.test_disks import members as healthy_cluster
-from tests.unit.status.test_situation import NO_LEADER, booted, off, silent, with_nospace
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
+    NO_LEADER,
+    booted,
+    during,
     exported,
-    findings,
-    plain_certificates,  # noqa: F401
+    off,
+    plain_certificates,
+    silent,
     with_facts,
     with_members,
+    with_nospace,
     with_status,
 )
+from tests.unit.status.observations import members as healthy_cluster
+from tests.unit.status.reports import findings
+
+__all__ = ["plain_certificates"]
 
 BY_UPDATES = [
     each
     for each in (*INTERRUPTIBLE, Operation.REPAIR)
     if each not in {Operation.DEFRAG, Operation.HAND_BACK, Operation.DESTROY}
 ]
-
-
-def during(seen, operation, *pending, **changes):
-    """The update has not reached the rollout of the `pending` members, which have `changes`."""
-    members = tuple(
-        replace(member, files=replace(member.files, rolled_out=False), **changes)
-        if seq in pending
-        else member
-        for seq, member in enumerate(seen.cluster.members, 1)
-    )
-    situation = Situation(frozenset({operation}))
-    return replace(seen, cluster=replace(seen.cluster, members=members, situation=situation))
 
 
 @pytest.mark.parametrize("operation", BY_UPDATES)

@@ -8,14 +8,16 @@ from etcd_component.advice.remedy import UP, Edit
 from etcd_component.status import desired
 from etcd_component.status.analysis import analyze
 from tests.unit.recording import cluster
-from tests.unit.status.test_status import (
+from tests.unit.status.observations import (
     exported,
     healthy,
-    plain_certificates,  # noqa: F401 - a fixture
+    plain_certificates,
     with_facts,
     with_members,
     with_status,
 )
+
+__all__ = ["plain_certificates"]
 
 
 @pytest.fixture(scope="module")

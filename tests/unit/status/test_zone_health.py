@@ -7,13 +7,10 @@ import pytest
 from etcd_component.advice.remedy import UP
 from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
-from tests.unit.status.test_status import (
-    exported,
-    healthy,
-    plain_certificates,  # noqa: F401 - a fixture
-    with_status,
-)
+from tests.unit.status.observations import exported, healthy, plain_certificates, with_status
 from tests.unit.zoned import zoned
+
+__all__ = ["plain_certificates"]
 
 
 def report(layout, leader=None, down=()):

@@ -31,35 +31,35 @@ from etcd_component.status import nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import Finding
 from etcd_component.status.situation import admitted
-from tests.unit import destroying
-from tests.unit.agent.test_table_cells import ON_NODES
-from tests.unit.cli.test_defrag_command import fake, run, state_of
+from tests.unit import cert_logins, destroying, operations
+from tests.unit.cli.fake_nodes import fake
+from tests.unit.cli.stacks import run, state_of
+from tests.unit.destroying import created, only_nodes_left
 from tests.unit.exported import record_of, stack_of, state_after
-from tests.unit.plan import test_cert_logins as logins
-from tests.unit.plan import test_pairs as pairs
-from tests.unit.preview.test_drift import observation, state
+from tests.unit.models import host, setting, shrink
+from tests.unit.preview.predictions import observation, state
 from tests.unit.recording import cluster, recorded
-from tests.unit.resources.test_unfinished_destroy import created, only_nodes_left
+from tests.unit.stored_by_0_1 import MONITOR, model, previous
 from tests.unit.table.cells import NOT_ADVISED, REFUSED, Scenes
-from tests.unit.test_release_0_1 import MONITOR, model, previous
+from tests.unit.table.node_scenes import ON_NODES
 
 __all__ = ["fake", "model", "observation", "previous", "state"]
 
 SCENES = Scenes()
 EDITS = {
-    **pairs.EDITS,
-    **pairs.CURES,
-    Op.ADOPTION: pairs.setting(adopt="abc"),
-    Op.PATCH_RELEASE: pairs.setting(version="3.6.16"),
-    Op.CERT_LOGINS: pairs.setting(cert_logins=True),
-    Op.PORT_CHANGE: pairs.host(1, peer_port=2480),
-    Op.REPAIR: pairs.host(2, repair=1),
+    **operations.EDITS,
+    **operations.CURES,
+    Op.ADOPTION: setting(adopt="abc"),
+    Op.PATCH_RELEASE: setting(version="3.6.16"),
+    Op.CERT_LOGINS: setting(cert_logins=True),
+    Op.PORT_CHANGE: host(1, peer_port=2480),
+    Op.REPAIR: host(2, repair=1),
 }
 WITH_USER = cluster(3, users=(User("app", ()),))
 
 
 def healthy():
-    return pairs.update("created", Op.CREATE)[2]
+    return operations.update("created", Op.CREATE)[2]
 
 
 def make_both_edits(cell, _):
@@ -67,11 +67,13 @@ def make_both_edits(cell, _):
     other, edit = cell.row.when[0], EDITS.get(cell.asked)
     start = "adopted" if other is Op.ADOPTION else "created"
     if cell.stage in {Stage.BEGINNING, Stage.SAME_UPDATE} and edit and other in EDITS:
-        yield from conflicts.problems(record_of(healthy()), edit(EDITS[other](pairs.CREATED)))
-    elif (start, other) in pairs.BEGUN and (edit or cell.asked is Op.REVERT):
-        begun, points, _ = pairs.update(start, other)
+        yield from conflicts.problems(record_of(healthy()), edit(EDITS[other](operations.CREATED)))
+    elif (start, other) in operations.BEGUN and (edit or cell.asked is Op.REVERT):
+        begun, points, _ = operations.update(start, other)
         for each in points.values():
-            yield from conflicts.problems(record_of(each), edit(begun) if edit else pairs.CREATED)
+            yield from conflicts.problems(
+                record_of(each), edit(begun) if edit else operations.CREATED
+            )
 
 
 @SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=Stage.SAME_UPDATE)
@@ -83,12 +85,14 @@ def remove_a_user_and_change_the_password(*_):
 
 @SCENES.of([Op.END_CERT_LOGINS], Op.ORDINARY_CA, stage=Stage.SAME_UPDATE)
 def end_logins_and_add_a_ca(*_):
-    return logins.errors(parse(logins.exported(**logins.ON)), ca_trusted=(2, 3), ca_signing=2)
+    return cert_logins.errors(
+        parse(cert_logins.exported(**cert_logins.ON)), ca_trusted=(2, 3), ca_signing=2
+    )
 
 
 @SCENES.of([Op.DESTROY], Op.REMOVE_ACCESS, *EDITS)
 def edit_after_half_a_destroy(cell, _):
-    edit = EDITS.get(cell.asked, pairs.setting(users=()))
+    edit = EDITS.get(cell.asked, setting(users=()))
     return conflicts.problems(
         record_of(destroying.stopped_before(created(WITH_USER), "etcd-3-guard")), edit(WITH_USER)
     )
@@ -101,7 +105,7 @@ def update_without_credentials(*_):
 
 @SCENES.of([Op.MIGRATION], Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY)
 def remove_in_the_first_update(cell, fixture):
-    edit = {Op.SHRINK: pairs.shrink, Op.REMOVE_ACCESS: pairs.setting(users=())}.get(cell.asked)
+    edit = {Op.SHRINK: shrink, Op.REMOVE_ACCESS: setting(users=())}.get(cell.asked)
     clusters = [edit(fixture("model"))] if edit else []
     return migration.refusals(stack_of(fixture("previous")), clusters, MONITOR, whole_stack=True)
 
@@ -109,7 +113,7 @@ def remove_in_the_first_update(cell, fixture):
 @SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)
 def preview_after_a_hand_back(cell, fixture):
     fixture("monkeypatch").setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-    seen, edited = frozenset(cell.row.when), EDITS[cell.asked](pairs.CREATED)
+    seen, edited = frozenset(cell.row.when), EDITS[cell.asked](operations.CREATED)
     report = replace(analyze(fixture("observation")), situation=Situation(seen, irreversible=seen))
     asked = [each.operation for each in requests.asked(record_of(healthy()), edited)]
     return gates.refusals(report, planned_changes(record_of(healthy()), edited), asked)
@@ -123,7 +127,7 @@ def defragment_a_node_without_the_agent(_, fixture):
     output = fixture("capsys")
     fixture("fake").on_defrag = fail
     fixture("monkeypatch").setattr(nodes, "inspect", lambda *_: Facts("", "", ""))
-    assert run("defrag", "test", state=state_of(recorded(pairs.ADOPTED)))[0] != 0
+    assert run("defrag", "test", state=state_of(recorded(operations.ADOPTED)))[0] != 0
     return [output.readouterr().err]
 
 

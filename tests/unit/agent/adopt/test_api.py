@@ -8,60 +8,13 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.adopt import api
-from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import ACCEPTED, REFUSED, Access, Request
+from tests.unit.agent.adopt.foreign_member import etcd
 from tests.unit.running import found
 
-
-class Etcd:
-    """Both ports of a member whose root has the password `word`."""
-
-    def __init__(self) -> None:
-        self.health, self.auth, self.is_learner = {"health": "true"}, True, False
-        self.failure, self.logins = None, []
-
-    def get_json(self, path, _seconds):
-        versions = {"etcdserver": "3.6.16", "etcdcluster": "3.6.0"}
-        return self.health if path == "/health" else versions
-
-    def get_with_header(self, *_):
-        return [{"id": 0xA1, "peerURLs": ["https://a:1"], "isLearner": self.is_learner}], "c1"
-
-    def get(self, *_):
-        size = b"etcd_mvcc_db_total_size_in_bytes 1.2288e+07\n"
-        return b'# HELP\netcd_server_id{server_id="a1"} 1\n' + size
-
-    log_in = Connection.log_in
-
-    def call(self, method, body, token="", seconds=0):
-        if self.failure:
-            raise self.failure
-        if method == "auth/authenticate":
-            self.logins.append(body["name"])
-            if body["password"] != "word":
-                raise etcd_error("authentication failed, invalid user ID or password")
-            return {"token": "t"}
-        if self.auth and not token:
-            raise etcd_error("user name is empty")
-        return {
-            "auth/user/list": {"users": ["app"]},
-            "auth/role/get": {"perm": [{"key": "YQ=="}]},
-            "auth/status": {},
-        }.get(method, {"roles": ["app"]})
-
-    def close(self):
-        pass
-
-
-@pytest.fixture
-def etcd(monkeypatch, tmp_path):
-    fake = Etcd()
-    monkeypatch.setattr(api, "connect", lambda *_: fake)
-    monkeypatch.setattr(api, "PIGSTY_PASSWORD", tmp_path / "etcd.pass")
-    api.PIGSTY_PASSWORD.write_text("word\n")
-    return fake
+__all__ = ["etcd"]
 
 
 def ask(origin="pigsty", **request):

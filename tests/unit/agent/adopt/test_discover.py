@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from ipaddress import ip_address
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -15,7 +13,6 @@ from cryptography.hazmat.primitives import serialization
 from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import host, process
 from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.adoption import obstacles
@@ -23,73 +20,11 @@ from etcd_component.shared.adoption.found import Installed, Request
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.status import inspection
+from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found
 
-__all__ = ["machine"]
-
-URLS = {
-    "listen-client-urls": "https://10.0.0.1:2379",
-    "listen-peer-urls": "https://10.0.0.1:2380",
-}
-
-
-class Processes:
-    """/proc, and what systemd says about its services."""
-
-    def __init__(self, root: Path) -> None:
-        self.root, self.main = root, {}
-        self.pki = root / "pki"
-        self.pki.mkdir()
-        names = [x509.DNSName("DB.example.com"), x509.IPAddress(ip_address("fd00::1"))]
-        certificate, self.key = CA._issue("member", names)
-        (self.pki / "both.pem").write_text(self.key + certificate)
-        (self.pki / "ca.crt").write_text(f"a comment\n{OTHER_CA.pem}{CA.pem}")
-        both, ca = str(self.pki / "both.pem"), str(self.pki / "ca.crt")
-        self.tls = {"cert-file": both, "key-file": both, "trusted-ca-file": ca}
-        self.flags = URLS | self.tls | {f"peer-{key}": path for key, path in self.tls.items()}
-        self.add(1, "/usr/lib/systemd/systemd", cgroup="/init.scope")
-
-    def add(self, pid, program, *words, cgroup="/system.slice/etcd.service", parent=1, **more):
-        directory = self.root / "proc" / str(pid)
-        (directory / "fd").mkdir(parents=True)
-        links = {"exe": program, "cwd": "/srv", "root": more.get("root", "/")}
-        for name, target in (links | {"fd/7": more.get("database", "socket:[1]")}).items():
-            (directory / name).symlink_to(target)
-        variables = (f"{name}={value}" for name, value in more.get("environ", {}).items())
-        (directory / "environ").write_text("".join(f"{each}\0" for each in variables))
-        (directory / "cmdline").write_text("".join(f"{word}\0" for word in (program, *words)))
-        (directory / "status").write_text(f"PPid:\t{parent}\nUid:\t0\t0\t0\t0\n")
-        (directory / "cgroup").write_text(f"0::{cgroup}\n")
-        self.main.setdefault(cgroup.rpartition("/")[2], pid)
-
-    def run(self, *argv, **_):
-        unit = argv[-1]
-        shown = (
-            f"MainPID={self.main.get(unit, 0)}\nFragmentPath=/lib/systemd/system/{unit}\n"
-            "DropInPaths=/a.conf /b.conf\nEnvironmentFiles=/etc/default/etcd (ignore_errors=yes)\n"
-        )
-        return process.Done(0, shown, "")
-
-    def words(self, **more):
-        return [f"--{name}={value}" for name, value in (self.flags | more).items()]
-
-    def config(self, text="", file=None):
-        sections = "".join(
-            f"{port}-transport-security:\n" + "".join(f"  {k}: {v}\n" for k, v in self.tls.items())
-            for port in ("client", "peer")
-        )
-        file = file or self.root / "etcd.conf"
-        file.write_text("".join(f"{k}: {v}\n" for k, v in URLS.items()) + sections + text)
-        return f"--config-file={file}"
-
-
-@pytest.fixture
-def proc(machine, monkeypatch):
-    fake = Processes(machine.root)
-    monkeypatch.setattr(host, "PROC", machine.root / "proc")
-    monkeypatch.setattr(process, "run", fake.run)
-    return fake
+__all__ = ["machine", "proc"]
 
 
 @pytest.fixture

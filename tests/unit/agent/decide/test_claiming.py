@@ -15,9 +15,8 @@ from etcd_component.agent.decide.claiming import (
 )
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
+from tests.unit.agent.claims import HERE, MINE, OTHER
 
-MINE, OTHER = "mine", "other"
-HERE = Held("etcd", "etcd-1", MINE)
 LOST = Held("etcd", "etcd-1")
 """The claim is missing, but the configuration exists."""
 NOTHING = Held("etcd")

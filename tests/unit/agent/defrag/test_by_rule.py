@@ -12,7 +12,7 @@ from etcd_component.etcd_api.errors import EtcdError, WrongPassword
 from etcd_component.model import Defrag
 from etcd_component.render.defrag import settings
 from etcd_component.shared.io import output
-from tests.unit.agent.defrag.test_on_request import FULL, IN_USE, LOADED, SIZE
+from tests.unit.agent.defrag.full_member import FULL, IN_USE, LOADED, SIZE
 from tests.unit.agent.fake_cluster import VERSION
 
 TICK = "defrag-if-due"

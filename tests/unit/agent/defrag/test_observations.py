@@ -8,15 +8,14 @@ from etcd_component.etcd_api.errors import AnswerTimeout
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.defrag_settings import minute_of_day
 from etcd_component.shared.restore.database_file import Damaged
+from tests.unit.agent.defrag.full_member import OWN
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_members import FakeMembers
-from tests.unit.agent.member.test_observation import healthy_session, pass_gate
-from tests.unit.observed import answering
+from tests.unit.agent.member.sessions import healthy_session, pass_gate
 
 __all__ = ["pass_gate"]
 
 IDLE = "#\netcd_mvcc_db_total_size_in_bytes 2e+07\netcd_server_quota_backend_bytes 8e+09\n"
-OWN = answering("etcd-1", size=1000, quota=1024)
 
 
 def with_metrics(text):

@@ -10,14 +10,10 @@ from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import EtcdError
 from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io.output import Refusal
-from tests.unit.agent.fake_cluster import QUOTA, UNIT, listed
+from tests.unit.agent.defrag.full_member import FULL, IN_USE, LOADED, SIZE
+from tests.unit.agent.fake_cluster import UNIT, listed
 
 pytestmark = pytest.mark.usefixtures("joined")
-
-SIZE, IN_USE = "etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"
-FULL = {SIZE: QUOTA, IN_USE: QUOTA}
-LOADED = "maintenance/hash"
-"""The slow request that comes before a compaction, and before the turn."""
 
 
 def test_a_leader_hands_over_first_and_frees_the_turn_afterwards(etcd):

@@ -9,38 +9,23 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
-from etcd_component.agent.decide.node_state import JOINED, Replaced
-from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
+from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import callers, check, record, returning, unit, watch
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system import host
-from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout
-from etcd_component.etcd_api.members import Member, Membership
+from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
-from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fence.fake_peers import FOUNDED, give_data, member, network, serving, url
 
-__all__ = ["machine"]
-
-FOUNDED = 0xCDF818194E3A8C32
-
-
-def url(seq):
-    return f"https://10.0.0.{seq}:2380"
+__all__ = ["machine", "member", "network"]
 
 
 def restored(number, *, seed=3, owner="ours", cluster="etcd", after=0):
     return cluster_id(url(seed), Lineage(cluster, owner, after).token(number, 7))
-
-
-def serving(identity, *seqs):
-    return Membership(
-        identity, tuple(Member(seq, f"etcd-{seq}", (url(seq),), (f"c{seq}",)) for seq in seqs)
-    )
 
 
 def test_cluster_ids_are_those_that_etcd_and_released_agents_compute():
@@ -66,38 +51,6 @@ def test_cluster_ids_are_those_that_etcd_and_released_agents_compute():
 )
 def test_only_a_later_restore_of_the_same_cluster_counts(done, own, theirs, number):
     assert later_restore(Lineage("etcd", "ours", done), own, theirs, frozenset({url(3)})) == number
-
-
-@pytest.fixture
-def network(monkeypatch):
-    """What peer ports answer, by URL; all others are silent."""
-    answers = {}
-
-    def membership(_, peer_url, seconds=0):
-        if peer_url not in answers:
-            raise ConnectTimeout("no connection")
-        return answers[peer_url]
-
-    monkeypatch.setattr(Client, "membership", membership)
-    monkeypatch.setattr(
-        Client, "probe", lambda _, at: PeerState(FORMED if at in answers else UNREACHABLE)
-    )
-    return answers
-
-
-@pytest.fixture
-def member(machine, monkeypatch):
-    monkeypatch.setattr(host, "PROC", machine.root / "proc")
-    machine.configure(f"{JOINED}\n")
-    machine.have_data()
-    machine.write(machine.paths.claim, "owner=ours\nname=etcd-1\n")
-    machine.write(machine.paths.known_peers, f"etcd-2={url(2)}\netcd-3={url(3)}\n")
-    give_data(machine, FOUNDED)
-    return Instance.load(machine.paths)
-
-
-def give_data(machine, identity):
-    (machine.root / "data/member/wal/0.wal").write_bytes(metadata(cluster=identity))
 
 
 def starts(machine, member):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import hashlib
-import io
 import os
 import shutil
 import tarfile
@@ -19,25 +18,12 @@ from etcd_component.agent.runtime.options import BinaryOptions
 from etcd_component.agent.system import host
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
+from tests.unit.agent.install.archives import Entry, entry, pack
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-Entry = tuple[tarfile.TarInfo, bytes]
 PROGRAMS = ("etcd", "etcdctl", "etcdutl")
-
-
-def entry(name: str, content: bytes = b"", kind: bytes = tarfile.REGTYPE, to: str = "") -> Entry:
-    info = tarfile.TarInfo(name)
-    info.type, info.size, info.linkname, info.mode = kind, len(content), to, 0o4777
-    return info, content
-
-
-def pack(path: Path, *entries: Entry) -> Path:
-    with tarfile.open(path, "w:gz") as file:
-        for info, content in entries:
-            file.addfile(info, io.BytesIO(content))
-    return path
 
 
 def release(folder: str = "etcd-v3.6.16-linux-amd64/") -> list[Entry]:

@@ -13,9 +13,9 @@ from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
+from tests.unit.agent.claims import claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
-from tests.unit.agent.install.test_archive import entry, pack
-from tests.unit.agent.install.test_claim_machine import claim
+from tests.unit.agent.install.archives import entry, pack
 
 NEW = "3.6.18"
 

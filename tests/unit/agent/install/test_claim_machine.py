@@ -16,14 +16,9 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import Paths
 from tests.unit import running
+from tests.unit.agent.claims import PACKAGED_ONLY, claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
-from tests.unit.agent.preflight.test_fapolicyd import PACKAGED_ONLY
-
-
-def claim(node, more=""):
-    """The command line; an option in `more` replaces the usual one."""
-    return f"claim --owner ours --name etcd-1 --address 10.0.0.1 --data {node.data} {more}"
 
 
 def test_free_machine_is_claimed(system):

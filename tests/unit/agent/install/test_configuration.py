@@ -25,6 +25,7 @@ from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.agent.installed import settings_with
 
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:
@@ -74,17 +75,6 @@ def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Ma
 
 
 # ---- the identity of a member
-
-
-def settings_with(machine: Machine, **changes: str) -> str:
-    text = machine.paths.settings.read_text()
-    for name, value in changes.items():
-        key = name.replace("_", "-")
-        text = "".join(
-            f"{key}: {value}\n" if line.startswith(f"{key}:") else f"{line}\n"
-            for line in text.splitlines()
-        )
-    return text
 
 
 @pytest.mark.parametrize(

@@ -8,20 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.install import final_snapshot, guard, uninstall
 from etcd_component.agent.member import next_start
-from etcd_component.agent.runtime import claim_file, frame, markers, node_state
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
-from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host
-from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.adoption.adoption_record import SWITCHED, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
-from etcd_component.shared.operations.verdict import Refuse
-from tests.unit.agent.install.test_uninstall import member
+from tests.unit.agent.command_lines import parsed, refusal
+from tests.unit.agent.installed import member
 
 __all__ = ["member"]
 
@@ -35,20 +32,6 @@ def node(member, monkeypatch):
     member.unit = type(member)(member.root).unit
     monkeypatch.setattr(host, "free_mib", lambda _: 1000)
     return member
-
-
-def parsed(line):
-    word, *argv = line.split()
-    command = commands.COMMANDS[word]
-    argv += ["--name", "etcd-1", *([] if "--yes" in argv else ["--owner", "us"])]
-    return frame.Run(
-        commands.NODE, word, command, parse(command.options, "", [word, *argv]), Waits()
-    )
-
-
-def refusal(line):
-    verdict = frame._load(parsed(line).command.authorize or commands.NODE.authorize)(parsed(line))
-    return verdict.reason if isinstance(verdict, Refuse) else ""
 
 
 def run(line):

@@ -10,44 +10,17 @@ from etcd_component.agent.system import locking
 from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
     RETURNING,
-    SWITCHED,
     SWITCHING,
-    Adoption,
 )
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from tests.unit import running
-from tests.unit.agent.fake_cluster import UNIT, VERSION
-from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.agent.adopting import FORMER, HAND_BACK, adopted
+from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.agent.fake_system import THEIR_UNIT
 
-FORMER, HAND_BACK = "former.service", "hand-back --name etcd-1 --yes"
-
-
-@pytest.fixture
-def adopted(joined):
-    """A member that our unit runs, while its adoption has not finished."""
-    joined.install_etcd("usr/bin", VERSION)
-    joined.write(paths.UNITS / FORMER, THEIR_UNIT)
-    joined.write(joined.paths.staged_unit, OUR_UNIT)
-    pki, bundle = joined.root / "former", running.CA.pem
-    for directory in (pki, joined.paths.pki):
-        for name in ("server.crt", "server.key"):
-            joined.write(directory / name, f"{name} in {directory.name}")
-        joined.write(directory / "ca.crt", bundle)
-    record = Adoption(
-        "ab",
-        SWITCHED,
-        unit=FORMER,
-        user="etcd",
-        program=f"{joined.root}/usr/bin/etcd",
-        version=VERSION,
-        peer_ca_file=f"{pki}/ca.crt",
-        peer_cert_file=f"{pki}/server.crt",
-        peer_key_file=f"{pki}/server.key",
-    )
-    markers.note_adoption(joined.paths, record)
-    return joined
+__all__ = ["adopted"]
 
 
 @pytest.mark.parametrize("line", [HAND_BACK, "uninstall --owner ours --remove-data"])

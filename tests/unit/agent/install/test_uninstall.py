@@ -19,20 +19,13 @@ from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import Paths
+from tests.unit.agent.claims import claim
 from tests.unit.agent.fake_cluster import PID, UNIT, VERSION
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
-from tests.unit.agent.install.test_claim_machine import claim
+from tests.unit.agent.installed import member
 
-
-@pytest.fixture
-def member(machine: Machine, system) -> Machine:
-    """A machine with a member that runs."""
-    machine.configure("membership\n")
-    machine.have_data()
-    machine.write(machine.paths.unit_file, "# Written by etcd-node\n")
-    machine.unit = dataclasses.replace(machine.unit, active="active", main_pid=PID)
-    return machine
+__all__ = ["member"]
 
 
 def test_data_of_a_running_member_is_not_removed(member: Machine) -> None:

@@ -1,16 +1,10 @@
 """An adopted member is switched to our unit only with the data that was claimed."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.lifecycle import switch
-from etcd_component.agent.member import software
-from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import JoinOptions
-from etcd_component.agent.system.waits import Waits
+from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import CertificateRefused
 from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
@@ -19,33 +13,11 @@ from etcd_component.shared.adoption.adoption_record import (
     Adoption,
 )
 from etcd_component.shared.io.output import Refusal
-from tests.unit.agent.etcd.test_wal import metadata
+from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_machine import machine
 
-__all__ = ["machine"]
-
-
-@pytest.fixture
-def switched(machine, monkeypatch):
-    """A member of cluster `ab` awaits its switch; the list gets an entry when that begins."""
-    machine.configure()
-    machine.write(machine.paths.staged_unit, "[Service]\n")
-    markers.note_adoption(machine.paths, Adoption("ab", SWITCHING, version="3.6.16"))
-    begun = []
-    monkeypatch.setattr(software, "link_version", lambda *_: None)
-    monkeypatch.setattr(switch, "_switch", lambda *given: begun.append(given))
-    return begun
-
-
-def join(machine, cluster_id, adopt):
-    if cluster_id:
-        machine.have_data()
-        (machine.root / "data/member/wal/0.wal").write_bytes(metadata(cluster=cluster_id))
-    run = SimpleNamespace(options=JoinOptions(adopt=adopt), waits=Waits())
-    switch.switch_if_adopted(
-        run, Instance.load(machine.paths), node_state.read(machine.paths), None
-    )
+__all__ = ["machine", "switched"]
 
 
 @pytest.mark.parametrize("adopt", ["", "ab", "00AB"])

@@ -21,9 +21,9 @@ from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.paths import Paths
+from tests.unit.agent.command_lines import refusal
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
-from tests.unit.agent.install.test_guard import refusal
 
 __all__ = ["machine"]
 

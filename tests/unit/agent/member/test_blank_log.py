@@ -11,8 +11,8 @@ from etcd_component.agent.member import attempt
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from tests.unit.agent.etcd.test_wal import STATE, entry
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.agent.wal_files import STATE, entry
 
 __all__ = ["machine"]
 

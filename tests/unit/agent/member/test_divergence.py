@@ -9,8 +9,9 @@ from etcd_component.agent.fence import record as fence_record
 from etcd_component.agent.member import divergence
 from etcd_component.shared.members.divergence import History, evidence, overwritten
 from tests.unit import databases
-from tests.unit.agent.etcd.test_wal import STATE, entry, frame, metadata, record
-from tests.unit.agent.fence.test_fence import FOUNDED, machine, member, network, serving, url
+from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fence.fake_peers import FOUNDED, member, network, serving, url
+from tests.unit.agent.wal_files import STATE, entry, frame, metadata, record
 
 __all__ = ["machine", "member", "network"]
 

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.member import hidden_data
-from tests.unit.agent.etcd.test_wal import metadata
+from tests.unit.agent.wal_files import metadata
 
 
 @pytest.fixture

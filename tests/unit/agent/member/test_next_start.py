@@ -14,7 +14,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import permissions
 from etcd_component.agent.system.privileges import User
 from etcd_component.shared.members.next_start import DATA, Obstacle
-from tests.unit.agent.etcd.test_wal import entry, frame, metadata, record, varint
+from tests.unit.agent.wal_files import entry, frame, metadata, record, varint
 from tests.unit.databases import write_member
 
 FIRST, SECOND, LAST = (f"wal/{number:016x}-{10 * number:016x}.wal" for number in range(3))

@@ -11,7 +11,6 @@ import pytest
 from etcd_component.agent.etcd import survey
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import activity, gate
-from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
@@ -20,33 +19,27 @@ from etcd_component.etcd_api.errors import (
     TokenInvalid,
     UnexpectedAnswer,
 )
-from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
+from etcd_component.etcd_api.members import Alarm, Member, Versions
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.gate import Pass
 from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.agent.fake_etcd import instance, member
-from tests.unit.agent.fake_members import FakeMembers, FakeSession, FreeTurn
+from tests.unit.agent.fake_members import FakeMembers, FakeSession
+from tests.unit.agent.member.sessions import (
+    LEARNER,
+    OWN,
+    READY,
+    STATUS,
+    TWO,
+    UNSTARTED,
+    healthy_session,
+    pass_gate,
+)
+
+__all__ = ["pass_gate"]
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-OWN = Member(1, "etcd-1", ("https://one:2380",), ("https://one:2379",))
-TWO, LEARNER, UNSTARTED = member(2), member(3, learner=True), member(4, learner=True, started=False)
-STATUS = MemberStatus(1, 77, 2, 5, 5000, 5000, 1, errors=(), downgrade_target="")
-READY = {("https://m2:2379", ()), ("https://m3:2379", ("non_learner",))}
-
-
-def healthy_session(**changes: Any) -> FakeSession:
-    return replace(
-        FakeSession(
-            "https://one:2379",
-            (OWN, TWO, LEARNER),
-            (),
-            {f"https://{name}:2379": STATUS for name in ("one", "m2", "m3")},
-        ),
-        **changes,
-    )
 
 
 def observe(client: FakeMembers, session: FakeSession) -> Any:
@@ -134,23 +127,6 @@ def test_gate_compares_the_running_quotas_with_that_of_the_settings(
 
 
 # ---- waiting at the gate
-
-
-@pytest.fixture
-def pass_gate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
-    """Call the gate without waiting."""
-    monkeypatch.setattr(Paths, "started", property(lambda paths: tmp_path / "run" / "etcd.started"))
-    monkeypatch.setattr("etcd_component.agent.member.start.start_inputs", lambda paths: "something")
-    active = {"now": True}
-    monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: active["now"])
-
-    def run(session: FakeSession, *, runs: bool = True) -> Any:
-        active["now"] = runs
-        gate_run = SimpleNamespace(waits=Waits(gate=0), options=PeerOptions())
-        session.client.ready = READY
-        return gate.pass_gate(gate_run, instance(), session, FreeTurn())
-
-    return run
 
 
 def test_gate_passes_for_healthy_cluster(pass_gate: Any, tmp_path: Path) -> None:

@@ -12,19 +12,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent import commands
-from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import start
 from etcd_component.agent.probes import crash
-from etcd_component.agent.runtime import frame, markers, node_state
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
-from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.service import ALONE
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
+from tests.unit.agent.installed import HAS_JOINED, stamp
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -32,17 +30,11 @@ if TYPE_CHECKING:
 __all__ = ["machine"]
 
 BOOTSTRAP = "initial-cluster-state: new\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
-HAS_JOINED = f"{JOINED}. ...\ninitial-cluster-state: existing\n"
 
 
 @pytest.fixture(autouse=True)
 def own_data(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(wal, "data_of_another", lambda paths, data: False)
-
-
-def stamp(machine: Machine) -> None:
-    command = commands.COMMANDS["stamp"]
-    start.stamp(frame.Run(commands.NODE, "stamp", command, NodeOptions(), Waits()))
 
 
 def test_fingerprint_covers_settings_unit_and_certificates(machine: Machine) -> None:

@@ -17,7 +17,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import machine
-from tests.unit.agent.pki.test_tls import install_tls
+from tests.unit.agent.installed import install_tls
 
 __all__ = ["install_tls", "machine"]
 

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from dev.authority import Authority
-from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import drift
 from etcd_component.agent.pki import certificate_trial, tls
@@ -17,7 +16,6 @@ from etcd_component.agent.pki.certificate_trial import dropped_authorities, reje
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import TlsOptions
-from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -25,6 +23,9 @@ from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import Machine
+from tests.unit.agent.installed import as_input, install_tls
+
+__all__ = ["install_tls"]
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -129,24 +130,6 @@ def test_new_certificate_is_rejected_only_if_it_is_the_cause(
 
 
 # ---- the complete command
-
-
-def as_input(parts: dict[str, str]) -> str:
-    return "".join(f"--- {name.replace('_', '.')}\n{part}" for name, part in parts.items())
-
-
-@pytest.fixture
-def install_tls(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
-    """Run the command `tls` with these files on a machine without a member."""
-    monkeypatch.setattr(tls, "make_user", lambda: None)
-
-    def run(*revoked: str, **parts: str) -> None:
-        text = as_input(parts)
-        command = commands.COMMANDS["tls"]
-        options = TlsOptions(revoked=revoked)
-        tls.run(frame.Run(commands.NODE, "tls", command, options, Waits(), (), [text]))
-
-    return run
 
 
 def new_files(authority: Authority | None = None) -> dict[str, str]:

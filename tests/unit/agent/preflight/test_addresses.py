@@ -12,7 +12,7 @@ from etcd_component.agent.preflight import subject as subjects
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host, tcp
 from etcd_component.shared.machine.finding import Finding, Remark
-from tests.unit.agent.preflight.test_preflight_checks import CLAIM, subject
+from tests.unit.agent.claims import CLAIM, subject
 
 PRIMARY, SECONDARY, PUBLIC = "10.0.0.1", "10.0.0.5", "192.0.2.1"
 

@@ -8,16 +8,7 @@ import pytest
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.system import systemd
 from etcd_component.shared.machine.finding import Finding, Remark
-
-PACKAGED_ONLY = """\
-allow perm=any uid=0 : dir=/var/tmp/
-allow perm=any uid=0 trust=1 : all
-deny_audit perm=any pattern=ld_so : all
-allow perm=execute all : trust=1
-allow perm=any all : ftype=text/x-shellscript
-deny_audit perm=execute all : all
-allow perm=open all : all
-"""
+from tests.unit.agent.claims import PACKAGED_ONLY
 
 
 @pytest.fixture

@@ -10,8 +10,8 @@ from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.preflight.subject import Subject, former_instance
 from etcd_component.agent.runtime import node_state
 from etcd_component.shared.machine.finding import Finding
+from tests.unit.agent.claims import CLAIM, OPTIONS
 from tests.unit.agent.fake_machine import Machine, machine
-from tests.unit.agent.preflight.test_preflight_checks import CLAIM, OPTIONS
 
 __all__ = ["machine"]
 

@@ -8,11 +8,11 @@ import tempfile
 import time
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Held, Use
+from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
@@ -26,40 +26,17 @@ from etcd_component.agent.preflight import (
 )
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.probes import data_disk, survey
-from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, privileges, tcp
 from etcd_component.agent.system.host import Mount
 from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.finding import Finding, Remark
-from etcd_component.shared.machine.paths import Paths
+from tests.unit.agent.claims import CLAIM, OPTIONS, subject
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
-
-OPTIONS = PreflightOptions(owner="mine", name="etcd-1", address="10.0.0.1", data="/data/etcd")
-CLAIM = claim_file.Claim("mine", "etcd-1", "10.0.0.1", 2379, 2380, "/data/etcd", "/data/etcd")
-
-
-def subject(
-    data: Path | str = "/data/etcd",
-    *,
-    claimed: claim_file.Claim | None = None,
-    holding: Use | Finding | None = None,
-    **options: Any,
-) -> Subject:
-    desired = OPTIONS.replace(data=str(data), **options)
-    name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
-    return Subject(
-        desired,
-        Paths("etcd"),
-        node_state.read(Paths("etcd")),
-        Path(os.path.realpath(data)),
-        claimed,
-        Held("etcd", name, owner),
-        holding or Use.FREE,
-    )
 
 
 def problems(findings: Iterable[Finding | Remark]) -> list[str]:

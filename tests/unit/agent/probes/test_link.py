@@ -14,12 +14,11 @@ from etcd_component.shared.diagnosis import links
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
+from tests.unit.agent.adopting import HAND_BACK, adopted
 from tests.unit.agent.https_server import OK, Server
-from tests.unit.agent.install.test_hand_back import HAND_BACK, adopted
+from tests.unit.observed import REJECTED_LINKS
 
 __all__ = ["adopted"]
-
-REJECTED = (links.Link("etcd-2", "10.0.0.2", 2380, links.REJECTED),)
 
 
 @pytest.fixture
@@ -101,19 +100,19 @@ def test_refused_port_beside_an_open_one_is_tried_again(etcd, monkeypatch, no_li
 
 
 def test_member_that_could_not_connect_again_is_not_restarted(etcd, monkeypatch):
-    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED)
+    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED_LINKS)
     etcd.refuses("rollout", "etcd-1 is not restarted. Fix: open port 2380 on etcd-2")
     assert etcd.is_turn_released
 
 
 def test_member_that_could_not_connect_again_is_not_handed_back(adopted, monkeypatch):
-    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED)
+    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED_LINKS)
     with pytest.raises(Refusal, match="open port 2380 on etcd-2"):
         adopted.run(HAND_BACK)
 
 
 def test_one_failed_connection_keeps_no_member_from_its_restart(etcd, monkeypatch):
-    probe = Mock(side_effect=[REJECTED, ()])
+    probe = Mock(side_effect=[REJECTED_LINKS, ()])
     monkeypatch.setattr(network, "links_to", probe)
     etcd.run("rollout")
     assert probe.call_count == 2

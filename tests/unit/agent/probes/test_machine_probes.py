@@ -22,7 +22,7 @@ from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.status.facts import parse
-from tests.unit.agent.runtime.test_frame import ROLLOUT, events, start
+from tests.unit.agent.command_lines import ROLLOUT, events, start
 
 __all__ = ["events", "start"]
 

@@ -15,8 +15,8 @@ from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.machine_readings import Ending, Flushes
 from etcd_component.shared.diagnosis.symptom import Scope, Symptom
 from etcd_component.shared.io.output import Refusal
-from tests.unit.agent.probes.test_link import REJECTED
-from tests.unit.agent.runtime.test_frame import ROLLOUT, events, start
+from tests.unit.agent.command_lines import ROLLOUT, events, start
+from tests.unit.observed import REJECTED_LINKS
 
 __all__ = ["events", "start"]
 
@@ -43,7 +43,7 @@ def test_only_the_network_explains_a_voter_that_does_not_answer(etcd):
     etcd.down = {2}
     with pytest.raises(Symptom, match="could lose its quorum") as raised:
         etcd.run("rollout")
-    survey.PROBES.update(flushes=lambda _: Flushes(2, 3), network=lambda _: Network(REJECTED))
+    survey.PROBES.update(flushes=lambda _: Flushes(2, 3), network=lambda _: Network(REJECTED_LINKS))
     message = survey.explain(etcd.paths, "", raised.value.problem, raised.value.scope)
     assert "open port 2380" in message
     assert "disk" not in message
@@ -61,7 +61,7 @@ def test_only_the_network_explains_a_voter_that_does_not_answer(etcd):
 )
 def test_a_firewall_does_not_explain_a_crash_on_the_machine(etcd, words, is_blamed):
     ending = Ending(last_words=words)
-    survey.PROBES.update(ending=lambda _: ending, network=lambda _: Network(REJECTED))
+    survey.PROBES.update(ending=lambda _: ending, network=lambda _: Network(REJECTED_LINKS))
     run = Mock(options=Mock(peers=""))
     with pytest.raises(Refusal, match="does not become ready") as raised:
         readiness.break_off(run, etcd.instance, Client(etcd.paths.pki), "it fails")

@@ -19,7 +19,8 @@ from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from tests.unit import databases
-from tests.unit.agent.backup.test_run import machine, member
+from tests.unit.agent.backup.fake_member import member
+from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine", "member"]
 

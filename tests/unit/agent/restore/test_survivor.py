@@ -15,8 +15,8 @@ from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.members import Membership
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.divergence import History
-from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.agent.wal_files import metadata
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -1,50 +1,18 @@
 """What comes between the start of the program and the function of a command."""
 
 import os
-import sys
 from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent import __main__ as entry
 from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.runtime import frame, last_refusal
-from etcd_component.agent.system import locking, process, waits
+from etcd_component.agent.system import waits
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io.output import Refusal
+from tests.unit.agent.command_lines import ROLLOUT, events, start
 
-ROLLOUT = "etcd-node rollout --owner ours"
-
-
-@pytest.fixture
-def events(machine, monkeypatch):
-    """The locks that root takes on a claimed machine, and the commands that it gets to."""
-    seen = []
-    machine.write(machine.paths.claim, "owner=ours\nname=etcd-1\n")
-    monkeypatch.setattr(frame.Command, "load", lambda _: lambda run: seen.append(run.word))
-    monkeypatch.setattr(locking, "hold", lambda _, name, *rest: seen.append(f"lock {name}"))
-    monkeypatch.setattr(os, "geteuid", lambda: 0)
-    return seen
-
-
-@pytest.fixture
-def start(events, monkeypatch, capsys):
-    """Runs a command line without its settings for the process. Returns status and output."""
-    for owner, name in (
-        (entry, "gc"),
-        (entry, "atexit"),
-        (frame, "gc"),
-        (frame, "signal"),
-        (os, "umask"),
-        (process, "clean_environment"),
-    ):
-        monkeypatch.setattr(owner, name, Mock())
-
-    def run(line):
-        monkeypatch.setattr(sys, "argv", line.split())
-        return entry.main(), "".join(capsys.readouterr())
-
-    return run
+__all__ = ["events", "start"]
 
 
 def test_step_runs_under_the_lock_of_its_cluster_and_prints_a_result(start, events):

@@ -9,7 +9,7 @@ from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
 from etcd_component.shared.operations.operations import DETAILS, Operation, Trouble
-from tests.live.test_pairs import SAMPLE
+from tests.live.sampled_pairs import SAMPLE
 
 DEFAULT = cells.default_set()
 EVERY = [*cells.every_cell()]

@@ -15,7 +15,8 @@ from etcd_component.shared.adoption import (
     adoption_ways,
 )
 from etcd_component.shared.adoption.adoption_ways import MOVE
-from tests.node import test_adoption_ways as runs
+from tests.advised_ways import pattern_of
+from tests.unit.source_code import PACKAGE, called
 
 WAYS = [
     way
@@ -47,8 +48,10 @@ def unfollowed(source):
 
 
 def test_every_way_is_followed_on_nodes():
-    tests = (test for name, test in vars(runs).items() if name.startswith("test_"))
-    assert {way for test in tests for way in getattr(test, "ways", ())} == {*WAYS}
+    tree = ast.parse((PACKAGE.parent / "tests/node/test_adoption_ways.py").read_text())
+    tests = (each for each in tree.body if getattr(each, "name", "").startswith("test_"))
+    marks = (mark for test in tests for mark in test.decorator_list if called(mark) == "follows")
+    assert {way.attr for mark in marks for way in mark.args} == {way.__name__ for way in WAYS}
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -56,7 +59,7 @@ def test_a_way_has_steps_of_its_own_even_if_it_names_the_move(way):
     remedy = way(*[17] * way.__code__.co_argcount)
     assert remedy.steps
     assert MOVE.steps[0] not in remedy.steps
-    assert re.fullmatch(runs.pattern_of(way), remedy)
+    assert re.fullmatch(pattern_of(way), remedy)
 
 
 @pytest.mark.parametrize("module", [adoption, adoption_access, adoption_services])

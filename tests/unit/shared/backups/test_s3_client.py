@@ -14,11 +14,11 @@ import pytest
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError, s3
 from etcd_component.shared.backups.stores.s3 import S3Store
-from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import Credentials
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
 from tests.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
+from tests.unit.shared.backups.stores import open_store
 
 BUSY = (b"503 Slow Down", b"<Error><Code>SlowDown</Code></Error>")
 CONFLICT = (b"409 Conflict", b"<Error><Code>ConditionalRequestConflict</Code></Error>")
@@ -30,11 +30,6 @@ def server(tmp_path: Path) -> Iterator[Server]:
     server = Server(tmp_path, requires_client_certificate=False)
     yield server
     server.stop()
-
-
-def open_store(url: str, ca: str = "", answer: float = 1) -> S3Store:
-    store = s3.open_store(url=url, bucket="backups", access_key="a", secret_key="s", ca_cert=ca)
-    return replace(store, bucket=replace(store.bucket, patience=Patience(answer=answer, pause=0)))
 
 
 @pytest.fixture

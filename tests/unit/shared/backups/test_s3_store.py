@@ -12,7 +12,7 @@ from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import Credentials
 from etcd_component.shared.backups.stores.s3.temporary import NoRole, TemporaryCredentials
 from tests.cloud import serving
-from tests.unit.shared.backups.test_s3_client import open_store
+from tests.unit.shared.backups.stores import open_store
 
 
 def success(body="", headers=None):

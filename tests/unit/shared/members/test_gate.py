@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.advice.remedy import DEFRAG, Edit, steps
-from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
+from etcd_component.etcd_api.members import Alarm, Member
 from etcd_component.shared.members.gate import (
     LacksSpace,
     Pass,
@@ -20,29 +20,9 @@ from etcd_component.shared.members.gate import (
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
+from tests.unit.shared.members.views import STATUS, cluster_view, member, observed, with_voters_away
 
 MIB = 1 << 20
-STATUS = MemberStatus(
-    member_id=1,
-    cluster_id=77,
-    leader=2,
-    term=5,
-    index=5000,
-    applied=5000,
-    size=1 << 20,
-    errors=(),
-    downgrade_target="",
-)
-
-
-def member(number: int, **changes: Any) -> Member:
-    result = Member(
-        number,
-        f"etcd-{number}",
-        (f"https://10.0.0.{number}:2380",),
-        (f"https://10.0.0.{number}:2379",),
-    )
-    return replace(result, **changes)
 
 
 def learner(**changes: Any) -> Member:
@@ -50,20 +30,6 @@ def learner(**changes: Any) -> Member:
 
 
 UNSTARTED: dict[str, Any] = {"name": "", "client_urls": ()}
-
-
-def observed(
-    member: Member, status: MemberStatus | None = STATUS, **changes: Any
-) -> ObservedMember:
-    seen = replace(ObservedMember.of(member), **{"healthy": True, **changes})
-    return seen.with_status(status) if status else seen
-
-
-def cluster_view(
-    *others: ObservedMember, own=None, reference=STATUS, quota=0, **changes: Any
-) -> View:
-    seen = observed(own or member(1), reference, quota=quota)
-    return replace(View("etcd-1", seen, seen, others, alarms=()), **changes)
 
 
 TWO, THREE = observed(member(2)), observed(member(3))
@@ -225,15 +191,6 @@ def test_member_whose_disk_is_full_is_not_stopped_since_it_would_not_start_again
         reason == "the data disk of a member is full: free space or inodes on that disk"
         " [rule: data-disk-full]"
     )
-
-
-def with_voters_away(voters: int, away: int, **changes: Any) -> View:
-    """Those with the lowest numbers are down."""
-    others = [
-        observed(member(number), None if number < 2 + away else STATUS, error="refused")
-        for number in range(2, voters + 1)
-    ]
-    return cluster_view(*others, alarms=(Alarm(2, "NOSPACE"),), **changes)
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import in_sentences
@@ -21,25 +20,7 @@ from etcd_component.shared.members.version import (
     survey_fault,
 )
 from etcd_component.shared.observation.member import ObservedMember
-
-
-def surveyed(
-    number: int,
-    server: str = "3.6.16",
-    *,
-    voter: bool = True,
-    cluster: str = "3.6.0",
-    storage: str = "",
-    healthy: bool = True,
-    reason: str = "",
-) -> ObservedMember:
-    """A member of the survey; without a version, it does not answer."""
-    versions = Versions(server, cluster, storage) if server else None
-    url = f"https://10.0.0.{number}:2380"
-    seen = ObservedMember(
-        f"etcd-{number}", is_voter=voter, address=url, healthy=healthy, reason=reason
-    )
-    return seen.with_versions(versions) if versions else seen
+from tests.unit.shared.members.views import surveyed, voter
 
 
 def survey(*members: ObservedMember) -> Survey:
@@ -328,10 +309,6 @@ def test_data_format_without_members_is_a_fault() -> None:
 
 
 # ---- joining
-
-
-def voter(number: int, version: str) -> ObservedMember:
-    return surveyed(number, version, healthy=False)
 
 
 def test_member_joins_voters_of_the_same_minor_version() -> None:

@@ -12,31 +12,12 @@ from etcd_component.model.decoding import from_json
 from etcd_component.shared.backups.backup import Keep, outdated
 from etcd_component.shared.backups.backup_names import Backup, BackupName
 from etcd_component.shared.space.disk import (
-    BACKUPS,
     Disk,
-    Footprint,
-    LocalBackups,
-    Use,
     copies,
     floor,
     make_room_for_backups,
 )
-
-MIB, GIB = 1 << 20, 1 << 30
-DEFAULT = Keep(last=3, hourly=24, daily=7, weekly=8)
-
-
-def disk(size, free, database, quota=8 * GIB, stored=0, keep=DEFAULT):
-    """A disk with one member, its data and its backups."""
-    return Disk(
-        "/",
-        size,
-        free,
-        (Footprint(database, 128 * MIB, quota),),
-        (Use(BACKUPS, "/var/backups/etcd", stored),),
-        LocalBackups(stored, database, keep),
-        "/data/etcd",
-    )
+from tests.unit.disks import DEFAULT, GIB, MIB, disk
 
 
 def test_a_large_disk_keeps_room_for_the_log_the_quota_and_a_defragmentation():

@@ -1,0 +1,16 @@
+"""Recognises the advice of a refused adoption in a text."""
+
+from __future__ import annotations
+
+import re
+
+
+class _AnyValue:
+    def __format__(self, _format):
+        return "{}"
+
+
+def pattern_of(way) -> str:
+    """Matches the words of a way, whatever its arguments are."""
+    words = way(*[_AnyValue()] * way.__code__.co_argcount)
+    return ".+".join(map(re.escape, words.split("{}")))

@@ -1,0 +1,6 @@
+"""The cells of `make test-pairs` that the slow tests run."""
+
+SAMPLE = (
+    "created:upgrade@before-etcd-2-rollout:revert",
+    "created:downgrade@before-etcd-2-rollout+nospace-history:revert",
+)

@@ -1,0 +1,43 @@
+"""A running cluster of three, and the refusals that a preview predicts for its nodes."""
+
+from __future__ import annotations
+
+import ssl
+from typing import Any
+
+import pytest
+
+from etcd_component.plan.changes import planned_changes
+from etcd_component.preview.gates import refusals
+from etcd_component.status import desired
+from etcd_component.status.analysis import analyze
+from etcd_component.status.results import Observation
+from tests.unit.exported import record_of, state_after
+from tests.unit.recording import cluster, recorded
+from tests.unit.status.observations import exported, healthy
+
+RESTARTED = cluster(3, log_level="warn")
+
+
+@pytest.fixture(scope="module")
+def state() -> dict[str, Any]:
+    return exported(cluster(3))
+
+
+@pytest.fixture
+def observation(state: dict[str, Any]) -> Observation:
+    (model,) = desired.read(state, "test")
+    return healthy(model)
+
+
+@pytest.fixture(scope="module")
+def previous():
+    return state_after(recorded(cluster(3)))
+
+
+@pytest.fixture
+def predict(previous, monkeypatch):
+    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
+    return lambda seen, model: list(
+        refusals(analyze(seen), planned_changes(record_of(previous), model))
+    )
