@@ -11,11 +11,35 @@ from etcd_component.inventory.building import options
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import InvalidValue
+from etcd_component.plan.types import AdoptionPlan, UnfinishedDestroy
 from etcd_component.shared.adoption.found import OURS, PIGSTY, Found, oldest_version
 from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
 from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(
+    previous: ClusterRecord, cluster: Cluster, destroy: UnfinishedDestroy | None
+) -> AdoptionPlan | None:
+    """Plan an adoption, pending or finished. Return None if this stack creates the cluster."""
+    recorded, settings = previous.adoption, cluster.settings
+    found = of(previous, cluster)
+    if found is None:
+        return None
+    lifts_safeguard = previous.protected and not settings.safeguard
+    notified = (name for name, each in previous.instances.items() if each.knows_adoption_finished)
+    return AdoptionPlan(
+        found=found,
+        is_pending=not recorded.is_finished,
+        has_begun=recorded.has_begun,
+        is_corrected=recorded.found is not None and not recorded.has_begun,
+        enables_auth=settings.requires_login and not found.auth,
+        # A dead machine must not keep the others protected, or from getting the guards whose
+        # deletion lets the next destroy go on.
+        orders_guards=not (lifts_safeguard or destroy),
+        notified=frozenset(notified),
+    )
 
 
 def of(previous: ClusterRecord, cluster: Cluster) -> Adoption | None:

@@ -2,19 +2,12 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
 from etcd_component import render
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
+from etcd_component.plan.types import MemberFiles
 from etcd_component.state.records.cluster import ClusterRecord
-
-
-class MemberFiles(NamedTuple):
-    """The texts of a member's `etcd.yaml` and of its unit."""
-
-    config: str
-    unit: str
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,11 +1,37 @@
-"""Recorded founding members of a bootstrap that failed, and instances that never joined. Pure."""
+"""This module plans the bootstrap, and the removal of instances that never joined."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 
 from etcd_component.model import Cluster
-from etcd_component.shared.operations.operations import Operation
+from etcd_component.plan.types import (
+    AdoptionPlan,
+    BootstrapPlan,
+    Removal,
+    RestorePlan,
+    UnfinishedDestroy,
+)
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+
+
+def planned(
+    previous: ClusterRecord,
+    cluster: Cluster,
+    adoption: AdoptionPlan | None,
+    restore_number: int,
+    destroy: UnfinishedDestroy | None,
+) -> BootstrapPlan:
+    """Decide whether the instances may form a cluster, and whether they have tried before."""
+    # A node with a member refuses a new ID of the stack, unless it is adopted. After a failed first
+    # update the ID exists, and members may run that the state does not show.
+    may_run = previous.instances or previous.owner or (adoption and adoption.is_pending)
+    return BootstrapPlan(
+        # An adopted cluster has no founders. Beside the survivors of a destroy, the founders would
+        # form an empty cluster with the same ID.
+        is_allowed=not (adoption or (destroy and destroy.survivors)),
+        is_first_attempt=previous.available and not (may_run or restore_number),
+        is_corrected=founders_changed(previous, cluster),
+    )
 
 
 def founders_changed(previous: ClusterRecord, cluster: Cluster) -> bool:
@@ -14,17 +40,21 @@ def founders_changed(previous: ClusterRecord, cluster: Cluster) -> bool:
     return bool(recorded) and not previous.is_formed and recorded != cluster.founders
 
 
-def unjoined(previous: ClusterRecord, cluster: Cluster) -> tuple[str, Mapping[str, str]]:
-    """Founding members that never joined, and instances that were tried and moved or deleted.
+def unjoined(
+    previous: ClusterRecord,
+    cluster: Cluster,
+    restore: RestorePlan | None,
+    destroy: UnfinishedDestroy | None,
+) -> tuple[Removal, ...]:
+    """Plan the removal of instances that were tried, never joined, and are now moved or deleted.
 
-    The cluster may list them under another peer URL. Returns the member that removes them from the
-    cluster, and those URLs by instance.
+    The cluster may list them under their former peer URL.
     """
     recorded = previous.founders
     declared = {instance.name: instance for instance in cluster.instances}
     joined = [voter for voter in cluster.voters if voter.name in previous.members]
     if not joined or not recorded:
-        return "", {}
+        return ()
     founder_urls = dict(founder.split("=", 1) for founder in recorded)
     urls = {}
     for state in previous.instances.values():
@@ -32,21 +62,18 @@ def unjoined(previous: ClusterRecord, cluster: Cluster) -> tuple[str, Mapping[st
         if state.is_member or (model is not None and model.lost):
             continue
         url = founder_urls.get(name)
-        was_installed = state.is_claimed or Operation.DESTROY in previous.under_way
+        was_installed = state.is_claimed or destroy
         if url is None and model is not None and was_installed and state.address:
             url = replace(model, node=replace(model.node, address=state.address)).peer_url
-        if url is None and model is None and _may_have_joined(previous, cluster, name):
+        # A restore drops all former members anyway.
+        if url is None and model is None and not restore and _may_have_joined(state, destroy):
             url = state.declared_peer_url or None
         if url is not None and (model is None or model.peer_url != url):
             urls[name] = url
-    return joined[0].name, urls
+    return tuple(Removal(name, url, joined[0].name) for name, url in sorted(urls.items()))
 
 
-def _may_have_joined(previous: ClusterRecord, cluster: Cluster, name: str) -> bool:
-    """Whether an interrupted join or destroy may have left a member, which no restore drops."""
-    restore = cluster.settings.restore
-    recorded = previous.of(name)
-    if recorded.lost or (restore and restore.number > previous.restored):
-        return False
+def _may_have_joined(recorded: InstanceRecord, destroy: UnfinishedDestroy | None) -> bool:
+    """Tell whether an interrupted join or destroy may have left a member."""
     is_prepared = None not in (recorded.binary, recorded.revoked, recorded.config)
-    return is_prepared or Operation.DESTROY in previous.under_way
+    return not recorded.lost and (is_prepared or destroy is not None)

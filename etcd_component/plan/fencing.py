@@ -7,9 +7,18 @@ from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
+from etcd_component.plan.types import FencingPlan
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> FencingPlan:
+    """Find the machines that miss a restore, and those that come back after one."""
+    return FencingPlan(
+        tuple(left_behind(previous, cluster)),
+        tuple(returning(previous, cluster, previous.restored)),
+    )
 
 
 def left_behind(previous: ClusterRecord, cluster: Cluster) -> list[LeftBehind]:

@@ -10,11 +10,23 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.plan.replaced_machines import new_member
+from etcd_component.plan.types import MovePlan
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import Counters
+
+
+def planned(previous: ClusterRecord, instance: Instance, restore_number: int) -> MovePlan | None:
+    """Plan the move of a member. Return None if it has always had its address."""
+    if not previous.has_moved(instance):
+        return None
+    return MovePlan(
+        begins=previous.moves(instance),
+        is_pending=previous.of(instance.name).move.announced != number(previous, instance),
+        expects_data_from=expects_data_from(previous, instance, restore_number),
+    )
 
 
 def moved(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:

@@ -1,7 +1,6 @@
 """What an update asks of a cluster, in the terms of the table. Pure."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
@@ -17,18 +16,10 @@ from etcd_component.plan import (
     revocations,
 )
 from etcd_component.plan.changes import planned_changes
+from etcd_component.plan.types import Request
 from etcd_component.shared.members import version
 from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
 from etcd_component.state.records.cluster import ClusterRecord
-
-
-@dataclass(frozen=True, slots=True)
-class Request:
-    """An operation that an update begins, continues or reverts."""
-
-    operation: Operation
-    denial: str
-    """How its refusal begins, such as "etcd-4 cannot join"."""
 
 
 def asked(previous: ClusterRecord, cluster: Cluster) -> list[Request]:

@@ -1,19 +1,44 @@
 """Which restore is done, which is pending, and how far that one has come."""
 
 import hashlib
-from typing import Any
 
 from etcd_component.model import Cluster, Restore
+from etcd_component.plan.types import RestorePlan, UnfinishedDestroy
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.sources import LATEST
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def record(number: int, cluster: Cluster) -> list[Any]:
-    """What is remembered of the last restore: its number, and its source while that is declared."""
+def planned(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
+    """Plan the restore that `etcd_restore` asks for, unless it was done."""
+    wanted = pending(previous, cluster)
+    if wanted is None:
+        return None
+    return RestorePlan(
+        wanted=wanted,
+        seed=seed(previous, cluster),
+        request=request(wanted),
+        begun_at=begun_at(previous, cluster),
+        begun_source=begun_source(previous, cluster),
+        backs_up_first=cluster.settings.backup is not None and not wanted.skip_backup,
+    )
+
+
+def last_number(
+    previous: ClusterRecord, cluster: Cluster, destroy: UnfinishedDestroy | None
+) -> int:
+    """Return the number of the last restore that was wanted, begun or done, or 0 without one.
+
+    All commands have it as an option, so a restore runs them again, and deleting `etcd_restore`
+    afterwards does not. An abandoned restore counts as done once all members run with their former
+    data.
+    """
     wanted = cluster.settings.restore
-    return [number, wanted.source if wanted else ""]
+    begun = (previous.of(each.name).restore.begun for each in cluster.instances)
+    # A destroy deletes the steps of a restore long before the claims, which have its number too.
+    claimed = previous.restoring if destroy else 0
+    return max(wanted.number if wanted else 0, *begun, claimed, previous.restored)
 
 
 def pending(previous: ClusterRecord, cluster: Cluster) -> Restore | None:

@@ -42,7 +42,7 @@ def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pu
     # Not `--name`, which is that of a role or user.
     subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
     # The users and passwords of a restored cluster are those of the backup.
-    numbers = [("--repair", first.repair), ("--restored", context.restored)]
+    numbers = [("--repair", first.repair), ("--restored", context.plan.restore_number)]
     raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
     return context.owner.apply(

@@ -7,11 +7,9 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
-from etcd_component.plan import adoption as adoptions
 from etcd_component.resources import display, ordering, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.shared.operations.operations import Operation
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
@@ -19,32 +17,29 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 
     Raises RunError for a model that no review has completed: it would turn authentication on.
     """
-    previous, cluster = context.previous, context.cluster
-    adoption = adoptions.of(previous, cluster)
+    adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:
         return []
-    has_begun = previous.adoption.has_begun
-    may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not has_begun)
+    may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not adoption.has_begun)
     if cluster.settings.adoption is None and not may_lack_review:
         raise display.run_error(
             f"cluster {cluster.name} lacks what its adoption finds on the nodes. Fix: register what"
             " `Review(plan).plan` has"
         )
-    value: pulumi.Input[object] = asdict(adoption)
-    if pulumi.runtime.is_dry_run() and not adoption.version:
+    value: pulumi.Input[object] = asdict(adoption.found)
+    if pulumi.runtime.is_dry_run() and not adoption.found.version:
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
-    # Only the first run may read root's password from a node, so that is recorded before.
+    # Store root's password first: once this record exists, no run may read it from a node.
     opts = ordering.after([context.root.stash], opts)
-    is_first = previous.adoption.found is None
-    return [context.remember("adopted", value, opts, permanent=has_begun or is_first)]
+    return [context.remember("adopted", value, opts, permanent=not adoption.is_corrected)]
 
 
 def authenticated(
     context: ClusterContext, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
     """Remember that a cluster which came without authentication has it now."""
-    adoption = adoptions.of(context.previous, context.cluster)
-    if adoption is None or adoption.auth or not context.cluster.settings.requires_login:
+    adoption = context.plan.adoption
+    if adoption is None or not adoption.enables_auth:
         return []
     return [context.remember("authenticated", "done", ordering.after([enabled], opts))]
 
@@ -53,15 +48,11 @@ def guard_order(
     context: ClusterContext, guards: Sequence[pulumi.Resource]
 ) -> pulumi.ResourceOptions:
     """The options of an instance's guard; `guards` are those of the instances before it."""
-    previous, cluster = context.previous, context.cluster
-    if context.adopting:
+    adoption = context.plan.adoption
+    if adoption and adoption.is_pending:
         # Deleting a guard hands its member back, which restarts it: one at a time.
         return pulumi.ResourceOptions(depends_on=list(guards))
-    is_lifted = previous.protected and not cluster.settings.safeguard
-    if adoptions.of(previous, cluster) is None or is_lifted:
-        return pulumi.ResourceOptions()  # A dead machine must not keep the others protected.
-    if Operation.DESTROY in previous.under_way:
-        # Nor from getting the guards whose deletion lets the next destroy go on.
+    if not (adoption and adoption.orders_guards):
         return pulumi.ResourceOptions()
     # With `--target`, the engine fails if a recorded dependency is registered too late.
     return ordering.after(guards)
@@ -77,22 +68,21 @@ def finish(
 
     A node that knows it deletes its data in a destroy, so none may know it before the state does.
     """
-    previous, cluster = context.previous, context.cluster
-    adoption = adoptions.of(previous, cluster)
+    adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:
         return []
-    after = ordering.after(done if context.adopting else [], opts)
+    after = ordering.after(done if adoption.is_pending else [], opts)
     finished = context.remember("adoption-finished", "done", after)
     told: list[remote.Command] = []
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
-        if previous.of(model.name).knows_adoption_finished:
+        if model.name in adoption.notified:
             frozen = steps.after([instance.checked], ignore_changes=["*"])
             told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
-        elif model.name in adoption.members and not model.lost:
+        elif model.name in adoption.found.members and not model.lost:
             after = ordering.after([*done, finished], steps.after([instance.checked]))
             told.append(steps.run("adopted", opts=after))
-    if context.adopting and not pulumi.runtime.is_dry_run():
+    if adoption.is_pending and not pulumi.runtime.is_dry_run():
         text = Text(
             "Cluster {name} is adopted. `{etcd_adopt}` is no longer needed.", name=cluster.name
         )

@@ -15,7 +15,6 @@ from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, w
 from etcd_component.resources import display, ordering, run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.steering import Scripts
-from etcd_component.state.records.machine import Claim
 
 _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
@@ -30,14 +29,14 @@ def claim(
     options: _Options,
     more: pulumi.ResourceOptions | None = None,
     generation: str = "",
-    continues: Claim | None = None,
+    first_address: str = "",
 ) -> remote.Command:
     """Upload the agent, and have it claim the machine for `name`.
 
     `scripts` makes the command lines from the agent's path, which is relative to the login's home.
     Nothing runs before `ready` is known; everything runs again for another `generation`. With
-    another address, the former machine is uninstalled first, unless the claim `continues` one
-    that the state has recorded: then it is the same machine. `options` makes the options of
+    another address, the former machine is uninstalled first, unless it is the same machine,
+    which was claimed at `first_address` and has moved since. `options` makes the options of
     a resource from those it depends on; `more` is for the claim alone. Raises RunError if the agent
     cannot be packed.
     """
@@ -81,7 +80,7 @@ def claim(
         update=lines.update,
         delete=lines.delete,
         stdin=start(program),
-        machine=(continues and continues.first_address) or machine.address,
+        machine=first_address or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )
 

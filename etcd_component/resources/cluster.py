@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from operator import attrgetter
@@ -18,6 +19,8 @@ from etcd_component.inventory.arguments.open_values import left_open
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.plan.build import plan_cluster
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import departures, display, inputs, machines, placement, run, sdk
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
@@ -166,13 +169,8 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
-            self._resources = ClusterResources(
-                self,
-                self._with_options(model),
-                previous.cluster(name),
-                {},
-                is_retained=self._is_retained,
-            )
+            plan = self._plan(self._with_options(model))
+            self._resources = ClusterResources(self, plan, {}, is_retained=self._is_retained)
             self._add_finished(name, self._resources.settled)
             self._complete(self._resources, review)
         else:
@@ -222,7 +220,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             for seq, at in places.items()
         }
         resources = ClusterResources(
-            self, model, previous.cluster(model.name), sources, is_retained=self._is_retained
+            self, self._plan(model), sources, is_retained=self._is_retained
         )
         self._complete(resources, review)
         return resources
@@ -261,8 +259,19 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
 
     def _with_options(self, model: Cluster) -> Cluster:
         """`protect=True` is the safeguard."""
-        safeguard = bool(self._protect) or model.settings.safeguard
-        return replace(model, settings=replace(model.settings, safeguard=safeguard))
+        if not self._protect:
+            return model
+        return replace(model, settings=replace(model.settings, safeguard=True))
+
+    def _plan(self, model: Cluster) -> ClusterPlan:
+        """Return the reviewed plan, or a new one if the model has changed since its review.
+
+        A program may edit the model or add `protect=True`, and a preview may leave values open.
+        """
+        reviewed = self._run.plans.get(model.name)
+        if reviewed and reviewed.cluster is model:
+            return reviewed
+        return plan_cluster(self._run.previous.cluster(model.name), model, time.time())
 
     def _add_finished(self, name: str, steps: pulumi.Input[Sequence[pulumi.Resource]]) -> None:
         """What depends on a component waits for the children that it has at that moment."""
@@ -274,7 +283,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         model = resources.model
         resources.add_safeguard(self.finished)
         resources.add_final_snapshot()
-        departures.only_after(self._run, model, resources.steps)
+        departures.only_after(self._run, resources.plan, resources.steps)
         if review:
             review.finish([self])
         # The command line finds the rest in the children; no node gets this key.

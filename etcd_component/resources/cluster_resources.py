@@ -7,11 +7,11 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.plan import ca_rotation, failed_bootstrap, moves
-from etcd_component.plan.restore import seed
+from etcd_component.plan import ca_rotation
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources import (
@@ -40,7 +40,6 @@ from etcd_component.resources.instance import (
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import root_credentials
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from etcd_component.state.records.cluster import ClusterRecord
 
 
 class ClusterResources:
@@ -54,16 +53,16 @@ class ClusterResources:
     def __init__(
         self,
         parent: pulumi.Resource,
-        args: Cluster,
-        previous: ClusterRecord,
+        plan: ClusterPlan,
         sources: Mapping[str, Sources],
         *,
         is_retained: bool = False,
     ) -> None:
         """`sources` are by instance name; a cluster from an inventory has none."""
-        self._previous = previous
+        self.plan = plan
+        self._previous = plan.previous
         self._is_retained = is_retained
-        self.model = args
+        self.model = args = plan.cluster
         self.members = args.member_addresses
         # An inherited `protect` would also forbid renewals and the removal of users.
         self._child = pulumi.ResourceOptions(parent=parent, protect=False)
@@ -81,15 +80,13 @@ class ClusterResources:
         self._done += restored
         self._restore_steps = restored
         self._done += move.register(context, instances, self._done)
-        self._remove_lost()
+        self._done += [member.remove(instances, each, "lost", self._done) for each in plan.lost]
         self._done += leader_zone.configure(args, instances.values())
-        members = self._take_over(bootstrap) if context.adopting else self._join(bootstrap)
+        members = self._take_over(bootstrap) if plan.adopting else self._join(bootstrap)
         self._done += members.values()
         rollouts = self._roll_out()
-        moving = {each.name for each in moves.unfinished(previous, args)}
-        settled = {name: command for name, command in members.items() if name not in moving}
-        reachability.report(previous, args, settled, list(rollouts.values()))
-        outcome.report(previous, args, members, rollouts, restored)
+        reachability.report(plan, members, list(rollouts.values()))
+        outcome.report(plan, members, rollouts, restored)
         # Before the next step, which marks the destroy as taken back.
         self._done += unfinished_destroy.leave(context, self._done, self._child)
         declared = self._grant_access(members, passwords)
@@ -138,9 +135,8 @@ class ClusterResources:
             self._previous, self.model, owner, ordering.after([self._owner], self._child)
         )
         self.root_password = root.password
-        restored = restore.number(self._previous, self.model)
         return ClusterContext(
-            self.model, self._previous, pki, self._owner, root, now, restored, self._is_retained
+            self.plan, self._previous, pki, self._owner, root, now, self._is_retained
         )
 
     def _create_instances(self, sources: Mapping[str, Sources]) -> dict[str, Instance]:
@@ -151,7 +147,7 @@ class ClusterResources:
         """
         model, context = self.model, self._context
         retained = self._child.merge(pulumi.ResourceOptions(retain_on_delete=True))
-        remover, unjoined = failed_bootstrap.unjoined(self._previous, model)
+        unjoined = {each.name: each for each in self.plan.unjoined}
         instances: dict[str, Instance] = {}
         removed: dict[str, pulumi.Resource] = {}
         recorded = adoption.record(context, self._child)
@@ -159,12 +155,12 @@ class ClusterResources:
         for instance in sorted(model.instances, key=lambda instance: instance.name in unjoined):
             name, after = instance.name, [*recorded]
             if name in unjoined:
-                removed[name] = member.remove(instances[remover], name, unjoined[name], "former")
+                removed[name] = member.remove(instances, unjoined[name], "former")
                 after.append(removed[name])
             opts = retained if instance.lost else self._child
             order = adoption.guard_order(context, [each.guard for each in instances.values()])
             instances[name] = Instance(
-                instance,
+                self.plan.members[name],
                 context,
                 sources.get(name, Sources()),
                 after,
@@ -173,27 +169,14 @@ class ClusterResources:
                 backups=[step for each in instances.values() for step in each.backed_up],
             )
         for name in sorted(unjoined.keys() - instances.keys()):
-            removed[name] = member.remove(instances[remover], name, unjoined[name], "former")
+            removed[name] = member.remove(instances, unjoined[name], "former")
         self._done += removed.values()
         return {instance.name: instances[instance.name] for instance in model.instances}
-
-    def _remove_lost(self) -> None:
-        """Remove the members whose machines are lost.
-
-        Before the cluster is formed, no member knows them. A restored cluster has a quorum again.
-        """
-        if self._previous.is_formed:
-            survivor = self._instances[seed(self._previous, self.model)]
-            self._done += [
-                member.remove(survivor, instance.name, instance.peer_url, "lost", self._done)
-                for instance in self.model.instances
-                if instance.lost
-            ]
 
     def _bootstrap(self) -> pulumi.Stash:
         """Record the cluster token and the founding members, once and for all."""
         model, context = self.model, self._context
-        corrected = failed_bootstrap.founders_changed(self._previous, model)
+        corrected = self.plan.bootstrap.is_corrected
         # Recorded after the preflight of all nodes, which finds a wrong address. Pulumi does not
         # replace a protected resource.
         own = ordering.after(
@@ -243,7 +226,7 @@ class ClusterResources:
         joined = self._lasting(self._done)
         rollouts: dict[str, remote.Command] = {}
         for name, instance in self._instances.items():
-            earlier = () if self._context.is_new else rollouts.values()
+            earlier = () if self.plan.bootstrap.is_first_attempt else rollouts.values()
             rollouts[name] = member.roll_out(instance, joined, [*self._restore_steps, *earlier])
         self._done += rollouts.values()
         return rollouts

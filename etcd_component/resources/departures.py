@@ -5,27 +5,26 @@ from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component.model import Cluster, resource_types
+from etcd_component.model import resource_types
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display, ordering
 from etcd_component.resources.run import Run
 
 
-def only_after(run: Run, cluster: Cluster, steps: Sequence[pulumi.Resource]) -> None:
+def only_after(run: Run, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
     """Delete none of its members, and no other cluster, if one of these steps was left out.
 
     `--target` and `--exclude` do that without an error; `failed_steps` covers all errors. The
     engine deletes nothing if the program fails.
     """
-    previous = run.previous
+    previous, cluster = run.previous, plan.cluster
     # After a failed update with another parent, the state has a name twice.
     recorded = Counter(
         each.name for each in previous.resources if each.kind == resource_types.CLUSTER
     )
-    members = previous.cluster(cluster.name).instances.keys()
-    leaving = members - {instance.name for instance in cluster.instances}
 
     def deletes() -> bool:
-        gone = leaving or recorded - Counter(run.declared)
+        gone = plan.deletes_instances or recorded - Counter(run.declared)
         return bool(not previous.available or gone)
 
     def check(unfinished: Sequence[pulumi.Resource]) -> None:

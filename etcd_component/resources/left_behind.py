@@ -4,11 +4,9 @@ from dataclasses import astuple
 
 import pulumi
 
-from etcd_component.plan import fencing
 from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
-from etcd_component.state.records.left_behind import stash_name
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Stash]:
@@ -17,18 +15,18 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     Only a safeguard that is on may depend on them: `pulumi state delete`, which forgets a machine
     that is wiped, refuses a resource with dependents.
     """
-    previous, cluster = context.previous, context.cluster
+    plan, cluster = context.plan, context.cluster
     stashes = [
-        persisted_value(stash_name(cluster.name, each), [*astuple(each)], opts=opts)
-        for each in fencing.left_behind(previous, cluster)
+        persisted_value(each.stash_name(cluster.name), [*astuple(each)], opts=opts)
+        for each in plan.fencing.left_behind
     ]
-    if context.restored:
+    if plan.restore_number:
         stashes.append(context.remember("left-behind", "recorded", ordering.after(stashes, opts)))
     return stashes
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
     """The options of `guard` that make a node's fence connect to those machines."""
-    machines = fencing.left_behind(context.previous, context.cluster)
+    machines = context.plan.fencing.left_behind
     peers = ",".join(f"{each.name}={each.peer_url}" for each in machines if each.peer_url)
     return [("--left-behind", peers)] if peers else []

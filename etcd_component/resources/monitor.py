@@ -217,7 +217,7 @@ class Monitor(pulumi.ComponentResource):
             ready=self._owner,
             options=lambda after: ordering.after(steps, self._child([*after, *self._sources])),
             more=pulumi.ResourceOptions(protect=protect or None, aliases=aliases),
-            continues=self._previous.monitor.of(former or self._name).claim,
+            first_address=self._previous.monitor.of(former or self._name).first_address,
         )
 
     def _secrets(self) -> pulumi.Output[str]:

@@ -7,15 +7,13 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import render
-from etcd_component.model import Cluster
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.outcome import done
 
 
 def report(
-    previous: ClusterRecord,
-    cluster: Cluster,
+    plan: ClusterPlan,
     members: Mapping[str, remote.Command],
     rollouts: Mapping[str, remote.Command],
     restored: Sequence[remote.Command],
@@ -27,6 +25,7 @@ def report(
     """
     if pulumi.runtime.is_dry_run():
         return
+    cluster = plan.cluster
     names = [instance.name for instance in cluster.present]
     steps = [*restored, *(commands[name] for commands in (members, rollouts) for name in names)]
     outputs = {command.pulumi_resource_name: command.stdout for command in steps}
@@ -34,7 +33,7 @@ def report(
     finished = [rollout.urn for rollout in rollouts.values()]
 
     def summarise(known: Sequence[Any]) -> None:
-        if text := done(previous, cluster, known[0]):
+        if text := done(plan.previous, cluster, known[0]):
             display.summary(render(text, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:

@@ -308,7 +308,7 @@ def _hours(before: CertificateRecord, kind: str, name: str, days: int) -> int:
     recorded = before.hours
     if recorded // _HOURS != days:
         return days * _HOURS
-    plan = run.current().plan
+    plan = run.current().saved_plan
     is_planned = plan and plan.may_change(kind, name, "validityPeriodHours")
     if not (is_planned or is_postdated(before.pem, certificate_expiry.now().timestamp())):
         return recorded

@@ -20,6 +20,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display, sdk
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -32,8 +33,7 @@ _LOGIN_SECONDS = 2
 
 
 def report(
-    previous: ClusterRecord,
-    cluster: Cluster,
+    plan: ClusterPlan,
     members: Mapping[str, remote.Command],
     finished: Sequence[pulumi.Resource],
 ) -> None:
@@ -44,8 +44,9 @@ def report(
     """
     if sdk.is_mocked():
         return
+    cluster = plan.cluster
     if pulumi.runtime.is_dry_run():
-        cluster = before_update(previous, cluster)
+        cluster = before_update(plan.previous, cluster)
 
     @functools.cache
     def unreachable() -> asyncio.Future[dict[str, str]]:
@@ -59,6 +60,8 @@ def report(
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():
+        if plan.members[name].is_moving:
+            continue
         checked: Callable[[list[Any]], Awaitable[Any]] = functools.partial(check, name)
         pulumi.Output.all(member.stdout, *done).apply(checked)
 

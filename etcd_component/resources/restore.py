@@ -16,32 +16,14 @@ from pulumi_command import remote
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import RESTORE_STEPS, Step
-from etcd_component.plan import fencing, restore
+from etcd_component.plan.types import RestorePlan
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
 from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering, restore_readings
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.restore.sources import OWN
-from etcd_component.state.records.cluster import ClusterRecord
-
-
-def number(previous: ClusterRecord, cluster: Cluster) -> int:
-    """The number of the last restore: wanted, begun or done; 0 without one.
-
-    It is an option of all commands, so a restore runs them all again, and a later edit that deletes
-    `etcd_restore` does not. One that was begun and is no longer wanted is done, too, once all
-    members run with their former data.
-    """
-    wanted = cluster.settings.restore
-    done = previous.restored
-    begun = (previous.of(each.name).restore.begun for each in cluster.instances)
-    # A destroy deletes the steps of a restore long before the claims, which have its number too.
-    is_destroying = Operation.DESTROY in previous.under_way
-    claimed = previous.restoring if is_destroying else 0
-    return max(wanted.number if wanted else 0, *begun, claimed, done)
 
 
 def _peers(cluster: Cluster) -> tuple[str, str]:
@@ -62,18 +44,17 @@ def register(
     Root and the users get the stack's passwords, whatever they were in the backup. A restore that
     is done stays in the state as it is, whatever happens to the machines.
     """
-    cluster, previous, root = context.cluster, context.previous, context.root
-    wanted = restore.pending(previous, cluster)
-    if wanted is None:
+    cluster, restore, root = context.cluster, context.plan.restore, context.root
+    if restore is None:
         if cluster.settings.restore:
             # If they were gone, a preview without an edit would say that it deletes something.
             for instance in instances.values():
                 instance.steps.freeze(*RESTORE_STEPS, "restore-snapshot")
         return []
-    first = instances[restore.seed(previous, cluster)]
+    first, wanted = instances[restore.seed], restore.wanted
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
-    prepared = _prepare(first, wanted, passwords, after)
-    ready = [prepared, *_back_up(first, others, wanted, prepared)]
+    prepared = _prepare(first, restore, passwords, after)
+    ready = [prepared, *_back_up(first, others, restore, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
     # In a repeated attempt the others have stopped long ago, and preparing deletes the readings.
     passed = restore_readings.passed_on(
@@ -104,16 +85,16 @@ def _run(
 
 def _prepare(
     first: Instance,
-    wanted: Restore,
+    restore: RestorePlan,
     passwords: Mapping[str, pulumi.Output[str]],
     after: Sequence[pulumi.Resource],
 ) -> remote.Command:
     steps, model, context = first.steps, first.steps.model, first.steps.context
-    cluster, previous, root = context.cluster, context.previous, context.root
+    cluster, wanted, root = context.cluster, restore.wanted, context.root
     source: list[Sequence[str]] = [
         ("--version", cluster.settings.version),
         ("--quota", str(cluster.settings.quota_bytes)),
-        ("--request", restore.request(wanted)),
+        ("--request", restore.request),
         _peers(cluster),
     ]
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
@@ -126,12 +107,10 @@ def _prepare(
         after = [steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)]
     elif wanted.survivor:
         source.append(("--source", OWN))
-        missed = fencing.returning(previous, cluster, previous.restored)
+        missed = context.plan.fencing.returning
         secrets["missed_restore"] = any(each.name == wanted.survivor for each in missed)
     else:
-        # An interrupted restore continues with its backup, although there may be a newer one.
-        begun = restore.begun_source(previous, cluster)
-        source.append(("--source", begun or wanted.backup or wanted.kept))
+        source.append(("--source", restore.begun_source or wanted.backup or wanted.kept))
         backup = cluster.settings.backup
         secrets["targets"] = stores(backup, cluster.settings) if backup else {}
 
@@ -149,12 +128,12 @@ def _prepare(
 
 
 def _back_up(
-    first: Instance, others: Sequence[Instance], wanted: Restore, prepared: remote.Command
+    first: Instance, others: Sequence[Instance], restore: RestorePlan, prepared: remote.Command
 ) -> list[remote.Command]:
     """Back up the current data, one node after another, the seed last."""
     context = first.steps.context
     cluster, backup = context.cluster, context.cluster.settings.backup
-    if backup is None or wanted.skip_backup:
+    if backup is None or not restore.backs_up_first:
         return []
 
     def document(known: Sequence[str]) -> str:
@@ -169,7 +148,7 @@ def _back_up(
     steps: list[remote.Command] = []
     for instance in [*(each for each in others if not each.steps.model.learner), first]:
         after = [prepared, *steps]
-        steps.append(_run(instance, "backup-replaced", wanted, after, *flags, stdin=stdin))
+        steps.append(_run(instance, "backup-replaced", restore.wanted, after, *flags, stdin=stdin))
     return steps
 
 
@@ -189,8 +168,9 @@ def clean_up(
 def record(
     context: ClusterContext, done: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Remember the number once all members are in the restored cluster."""
-    if not context.restored:
+    """Remember the number, and a declared source, once all members are in the restored cluster."""
+    number, wanted = context.plan.restore_number, context.cluster.settings.restore
+    if not number:
         return []
-    value = restore.record(context.restored, context.cluster)
+    value = [number, wanted.source if wanted else ""]
     return [context.remember("restored", value, ordering.after(done, opts), permanent=False)]

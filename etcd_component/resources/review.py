@@ -1,6 +1,7 @@
 """What a program does before it registers its configuration: it refuses, warns and summarises."""
 
 import asyncio
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -38,9 +39,11 @@ from etcd_component.plan import (
     requests,
     revocations,
 )
+from etcd_component.plan.build import plan_stack
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import NOT_ASKED
 from etcd_component.plan.removals import refusals as removal_refusals
+from etcd_component.plan.types import StackPlan
 from etcd_component.preview import already_done, dependents, left_behind, removals, retained, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -105,9 +108,11 @@ class UpdateReview:
         if not (self.configuration.placeholders or sdk.is_mocked()):
             self._observed = observe(self.configuration, self._run, self._warn, self._words)
         self._refuse_outdated_plan()
+        plan = plan_stack(self._previous, self.configuration, time.time())
+        self._run.plans.update({each.cluster.name: each for each in plan.clusters})
         node_warnings.follow_deletions()
         if self.configuration.clusters:
-            self._summarise()
+            self._summarise(plan)
             self._advise_clients()
         for warning in self.configuration.warnings:
             self._warn(warning)
@@ -291,13 +296,13 @@ class UpdateReview:
 
     def _refuse_outdated_plan(self) -> None:
         """Raises InvalidInventory. It follows the observation, which learns new host keys."""
-        plan, configuration = self._run.plan, self.configuration
+        plan, configuration = self._run.saved_plan, self.configuration
         if not plan or configuration.unknown or not self._run.invoked.line.is_whole_update:
             return
         if errors := [*outdated_plan.refusals(self._previous, configuration, plan)]:
             raise InvalidInventory(errors)
 
-    def _summarise(self) -> None:
+    def _summarise(self, plan: StackPlan) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
         previous, clusters = self._previous, self.configuration.clusters
         leaving = [*removals.leaving(self._concerned(), clusters, occupants=self._occupants)]
@@ -309,10 +314,8 @@ class UpdateReview:
             raise InvalidInventory(expected)
         monitor = self.configuration.monitor
         knows = self._whole_stack or monitor is not None
-        now, done = datetime.now(UTC), self._up_to_date()
-        text, has_changes = planned(
-            previous, clusters, monitor, leaving, now, with_monitor=knows, up_to_date=done
-        )
+        done = self._up_to_date()
+        text, has_changes = planned(plan, leaving, with_monitor=knows, up_to_date=done)
         names = {cluster.name for cluster in clusters}
         others = (self._run.declared | self._undeclared()) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.

@@ -19,10 +19,12 @@ import pulumi
 from etcd_component.model import Cluster, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display, failed_steps, sdk, sdk_check
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.state.saved_plan import SavedPlan
 
 
 @dataclass(slots=True)
@@ -38,6 +40,8 @@ class Run:
     """The names of the clusters that a `Review` has spoken of."""
     clusters: dict[str, Cluster] = field(default_factory=dict, repr=False)
     """Their models by name, to check those of different calls against each other."""
+    plans: dict[str, ClusterPlan] = field(default_factory=dict, repr=False)
+    """A review leaves their plans here, by name, for the components to register."""
     commands: set[str] = field(default_factory=set)
     """The names of the remote Commands that were registered."""
     will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
@@ -52,7 +56,7 @@ class Run:
     """What removes temporary private keys if the run is interrupted."""
     invoked: Invocation = field(default_factory=Invocation)
     """How `pulumi` was called."""
-    plan: saved_plan.SavedPlan | None = None
+    saved_plan: SavedPlan | None = None
     """That of `pulumi up --plan`."""
     machines: dict[str, str] = field(default_factory=dict)
     """The address for each step, by its name, for `error_hook`."""
@@ -127,7 +131,7 @@ def _current(read: Callable[[], reading.Past]) -> Run:
         invoked = invocation(project, _full_stack_name() if is_inline() else "")
         with sdk.as_run_error():
             own[__name__] = Run(
-                *read(), invoked=invoked, plan=saved_plan.read(invoked.file("plan"))
+                *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
             )
         sdk.omit_stack_traces()
         sdk.watch_end_of_program(own[__name__].finished)

@@ -268,7 +268,7 @@ def record(
     recording = Recording() if recording is None else recording
     shared = run_after(before)
     shared.reviewed = set() if review else {model.name for model in models}
-    shared.plan = plan
+    shared.saved_plan = plan
     provider = _Provider(preview=preview, state=state)
     mocks.set_mocks(
         provider,

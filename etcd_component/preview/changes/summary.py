@@ -4,13 +4,13 @@ Of secrets, only the passwords of users are compared.
 """
 
 from collections.abc import Collection, Iterator, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text, join
-from etcd_component.model import Cluster, Monitor
+from etcd_component.model import Cluster
 from etcd_component.plan import ca_renewal, migration
-from etcd_component.plan.adoption import pending
+from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.preview import zones
 from etcd_component.preview.changes import (
     access,
@@ -25,7 +25,6 @@ from etcd_component.preview.changes import (
     unfinished_destroy,
 )
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.stack import StackRecord
 
 NO_CHANGES = "No changes to members, settings, certificates, users or roles"
 
@@ -38,24 +37,22 @@ class Summary(NamedTuple):
 
 
 def planned(
-    previous: StackRecord,
-    clusters: Sequence[Cluster],
-    desired_monitor: Monitor | None,
-    leaving: Sequence[str],
-    now: datetime,
+    plan: StackPlan,
+    leaving: Sequence[str] = (),
     *,
     with_monitor: bool = True,
     up_to_date: Collection[str] = (),
 ) -> Summary:
     """One paragraph.
 
-    `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
+    `leaving` are the sentences about removed members, see `removals`.
     The members in `up_to_date` have restarted already, although the state may lack that.
     """
+    previous, clusters = plan.previous, plan.configuration.clusters
     sentences: list[str] = [
-        Text("Cluster {name}: {parts}.", name=cluster.name, parts=join("; ", parts))
-        for cluster in clusters
-        if (parts := [*_of_cluster(previous.cluster(cluster.name), cluster, now, up_to_date)])
+        Text("Cluster {name}: {parts}.", name=each.cluster.name, parts=join("; ", parts))
+        for each in plan.clusters
+        if (parts := [*_of_cluster(each, up_to_date)])
     ]
     if {cluster.name for cluster in clusters} & {*migration.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
@@ -64,7 +61,7 @@ def planned(
         nodes = "all nodes" if is_all else f"the nodes of {', '.join(updated)}"
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
     if with_monitor:
-        sentences += monitor.changes(previous, desired_monitor, clusters)
+        sentences += monitor.changes(previous, plan.configuration.monitor, clusters)
     sentences += [("Finally, " if sentences else "") + text + "." for text in leaving]
     has_changes = bool(sentences)
     if not has_changes:
@@ -79,10 +76,9 @@ def planned(
     return Summary(join(" ", sentences), has_changes)
 
 
-def _of_cluster(
-    previous: ClusterRecord, cluster: Cluster, now: datetime, up_to_date: Collection[str]
-) -> Iterator[str]:
-    if adopting := pending(previous, cluster):
+def _of_cluster(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator[str]:
+    previous, cluster, now = plan.previous, plan.cluster, datetime.fromtimestamp(plan.now, UTC)
+    if adopting := plan.adopting:
         yield from adoption.changes(previous, cluster, adopting)
         return
     yield from unfinished_destroy.changes(previous, cluster)
@@ -90,7 +86,7 @@ def _of_cluster(
     yield from instances.moving(previous, cluster)
     yield from instances.lost(previous, cluster)
     yield from instances.joining(previous, cluster)
-    if not previous.members:
+    if plan.mode is Mode.CREATE:
         return
     yield from timers.backup_first(previous, cluster)
     if ca_renewal.replaces_expired(previous, cluster):

@@ -5,9 +5,8 @@ from dataclasses import dataclass
 
 import pulumi
 
-from etcd_component.model import Instance as Model
 from etcd_component.model import resource_types
-from etcd_component.plan import moves
+from etcd_component.plan.types import MemberPlan
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import files, node
 from etcd_component.resources.instance.steps import Steps
@@ -33,7 +32,7 @@ class Instance(pulumi.ComponentResource):
 
     def __init__(
         self,
-        model: Model,
+        plan: MemberPlan,
         context: ClusterContext,
         sources: Sources,
         after: Sequence[pulumi.Resource],
@@ -46,8 +45,9 @@ class Instance(pulumi.ComponentResource):
 
         `backups` are those that other voters take before this one.
         """
+        model = plan.instance
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
-        self.steps = steps = Steps(self, model, context)
+        self.steps = steps = Steps(self, plan, context)
         self.checked = claimed = node.claim(steps, [*after, *sources.resources])
         checked = node.removal_check(steps, claimed)
         self.guard = node.guard(steps, checked, guard_order)
@@ -58,8 +58,7 @@ class Instance(pulumi.ComponentResource):
         self.identity = None if keeps else context.pki.issue(model.name, child, member=model)
         self.certified = files.certificate(steps, self.identity, ready)
         # These ask the others about their versions, who accept a new address only in a certificate.
-        is_moving = model in moves.unfinished(context.previous, context.cluster)
-        admitted = [self.certified] if is_moving else []
+        admitted = [self.certified] if plan.is_moving else []
         binary = files.binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
         # Uninstalling the node removes the exporter and the timer of backups too.

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component import render
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import backup_first
@@ -39,7 +38,7 @@ def back_up_first(
         turn = ordering.unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
     # Not `steps.command`: it would run again for a rejoin, and back up the data that is in doubt.
-    restored = [("--restored", str(number))] if (number := steps.context.restored) else []
+    restored = [("--restored", str(number))] if (number := steps.plan.restore_number) else []
     create = steps.subject.apply(
         lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
     )
@@ -107,21 +106,13 @@ def certificate(
     )
 
 
-def config_texts(steps: Steps) -> dict[str, str]:
-    """The configuration of etcd and its unit, by file name."""
-    return {
-        "etcd.yaml": render.etcd_config(steps.cluster, steps.model),
-        steps.cluster.unit: render.unit(steps.cluster, steps.model),
-    }
-
-
 def config(
     steps: Steps, checked: pulumi.Resource, awaited: Sequence[pulumi.Resource]
 ) -> pulumi.Resource:
     """Install configuration and unit; the rollout restarts the member with them."""
-    version = ("--version", steps.cluster.settings.version)
+    version, texts = ("--version", steps.cluster.settings.version), steps.member.files
     # Not secret: a preview shows which lines change.
-    stdin = join_sections(config_texts(steps))
+    stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})
     opts = ordering.after(awaited, steps.after([checked]))
     return steps.run("config", version, stdin=stdin, opts=opts)
 

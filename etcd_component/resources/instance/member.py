@@ -1,6 +1,6 @@
 """An instance as a member: it joins, restarts, leaves, and removes others."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import pulumi
@@ -9,15 +9,14 @@ from pulumi_command import remote
 from etcd_component import render
 from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
-from etcd_component.plan import adoption
+from etcd_component.plan.types import Removal
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render.desired_state import SCHEMA
 from etcd_component.resources import ordering
-from etcd_component.resources.instance import Instance, files
+from etcd_component.resources.instance import Instance
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.steering import Scripts
-from etcd_component.shared.operations.operations import Operation
 
 
 def join(
@@ -30,15 +29,15 @@ def join(
     """
     steps, cluster = instance.steps, instance.steps.cluster
     learner = ["--learner"] if steps.model.learner else []
-    version, peers = ("--version", cluster.settings.version), ("--peers", steps.present_peers)
+    version, peers = ("--version", cluster.settings.version), ("--peers", steps.member.peers)
     founding = bootstrap.output.apply(
         lambda record: [("--founders", ",".join(record[1:])), ("--token", record[0])]
     )
-    if adopting := steps.context.adopting:
+    if adopting := steps.plan.adopting:
         snapshot = ["--snapshot"] if steps.model == cluster.voters[0] else []
         adopt = ("--adopt", adopting.cluster_id)
         create = steps.command("join", *learner, version, peers, adopt, *snapshot)
-    elif not _may_be_founded(steps):
+    elif not steps.plan.bootstrap.is_allowed:
         create = steps.command("join", *learner, version, peers, "--new")
     else:
         create = steps.command("join", *learner, version, peers, more=founding)
@@ -54,7 +53,7 @@ def join(
     # Without founders it can join or rejoin, but never bootstrap.
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
-    if steps.former is not None and steps.former.bootstrapping:
+    if steps.member.resumes_bootstrap:
         # A founder that waited may begin with other values. They are not compared: an interrupted
         # update has recorded the corrected ones, and the agent knows what it began with.
         update = create
@@ -71,30 +70,22 @@ def join(
     )
 
 
-def _may_be_founded(steps: Steps) -> bool:
-    """An adopted cluster has no founders, so none of its members can ever bootstrap another.
-
-    Nor may those that a destroy has uninstalled, while others are left: they would form an empty
-    cluster with the same ID.
-    """
-    previous, cluster = steps.context.previous, steps.cluster
-    has_survivors = Operation.DESTROY in previous.under_way and previous.present
-    return not (adoption.of(previous, cluster) or has_survivors)
-
-
 def remove(
-    through: Instance, name: str, peer_url: str, reason: Step, after: Sequence[pulumi.Resource] = ()
+    instances: Mapping[str, Instance],
+    removal: Removal,
+    reason: Step,
+    after: Sequence[pulumi.Resource] = (),
 ) -> pulumi.Resource:
     """Remove a member whose machine is gone, through the node of another one.
 
     `reason` is `lost`, or `former` for one that never joined.
     """
+    through, name, peer_url = instances[removal.through], removal.name, removal.peer_url
     steps, context = through.steps, through.steps.context
     options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
     # Once a lost member is removed, a node that has not joined yet must not try it again.
-    is_done = reason == "lost" and context.previous.of(name).has_proof_of_removal
     # The peers at the time of the removal do not matter later.
-    ignored = ["*" if is_done else "create"]
+    ignored = ["*" if removal.is_done else "create"]
     return steps.machine.run(
         resource_names.of_step(name, reason),
         # Without this instance's name: `create` never changes, and may run on another node when
@@ -117,7 +108,7 @@ def roll_out(
     It also waits for `awaited` to succeed, but does not depend on them.
     """
     steps, context = instance.steps, instance.steps.context
-    model, pki, texts = steps.model, context.pki, files.config_texts(steps).values()
+    model, pki, texts = steps.model, context.pki, steps.member.files
     keys = [pki.token_key.public_key_pem] if pki.token_key else []
     target = pulumi.Output.all(pki.bundle, *keys).apply(
         lambda pems: [("--to", render.fingerprint(*texts, *pems))]
@@ -164,7 +155,6 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
 def _resource_ids(steps: Steps) -> Any:
     """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
     ids = steps.model.node.resource_ids
-    recorded = steps.context.previous.of(steps.model.name).resource_ids
-    if pulumi.runtime.is_dry_run() and ids != recorded:
+    if pulumi.runtime.is_dry_run() and steps.member.node.changes_resource_ids:
         return pulumi.Output.from_input(pulumi.UNKNOWN)
     return sorted(filter(None, ids))

@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 
 import pulumi
 
-from etcd_component.plan import moves
 from etcd_component.resources import ordering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
@@ -17,7 +16,7 @@ def register(
     context: ClusterContext, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
 ) -> list[pulumi.Resource]:
     """Start all moved members, then have one after another announce the new peer URLs."""
-    models = moves.moved(context.previous, context.cluster)
+    models = [each.instance for each in context.plan.present if each.move]
     peers = ("--peers", ",".join(f"{each.name}={each.peer_url}" for each in models))
     version = ("--version", context.cluster.settings.version)
     moved = [instances[each.name] for each in models]

@@ -5,13 +5,16 @@ from functools import partial
 
 import pulumi
 
-from etcd_component.advice.text import render
 from etcd_component.model import resource_names, resource_types
-from etcd_component.plan import moves, origin, restore
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.remote_agent.timing_flags import timing_flags
-from etcd_component.resources import agent_delivery, clock, display, left_behind, ordering
+from etcd_component.resources import (
+    agent_delivery,
+    left_behind,
+    ordering,
+    origin_guard,
+)
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import unfinished_destroy
 from etcd_component.resources.instance.steps import Steps
@@ -22,13 +25,12 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     """Upload the agent, which checks the node and claims it for this instance."""
     model = steps.model
     # An address that is corrected before the instance has joined replaces the resource.
-    is_corrected = steps.former is not None and steps.former.address != model.node.address
+    is_corrected = steps.member.node.corrects_address
     subject = _unless_moved(steps)
     own = pulumi.ResourceOptions(
         ignore_changes=None if is_corrected else ["create"],
         protect=steps.is_protected and not is_corrected,
     )
-    previous = steps.context.previous
     return agent_delivery.claim(
         steps.machine,
         model.name,
@@ -37,28 +39,22 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         options=lambda needed: steps.after([*needed, *after]),
         more=ordering.after(unfinished_destroy.guard_again(steps), own),
         generation=steps.generation,
-        continues=previous.of(model.name).claim if previous.has_moved(model) else None,
+        first_address=steps.member.node.first_address,
     )
 
 
 def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
-    """The subject of commands; RunError for a member that contradicts its origin."""
-    model, previous = steps.model, steps.context.previous
-    name, wanted = resource_names.origin(model.name), origin.origin(model)
-    is_edited = previous.of(model.name).origin not in (None, wanted)
+    """Return the subject of commands. It fails for a member that contradicts its origin."""
+    member = steps.member
     recorded = persisted_value(
-        name,
-        wanted,
-        permanent=steps.is_permanent or not is_edited,
+        resource_names.origin(member.name),
+        [*member.node.origin],
+        permanent=not member.node.corrects_origin,
         opts=pulumi.ResourceOptions(parent=steps.parent),
     )
 
-    has_moved = previous.has_moved(model)
-
-    def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
-        if not model.lost and (error := origin.refusal(model, first, has_moved=has_moved)):
-            refusal = str(error) + f". No changes were made to {model.name}"
-            raise display.run_error(render(refusal, steps.cluster.terms))
+    def checked(subject: Sequence[str], stashed: Sequence[str] | None) -> Sequence[str]:
+        origin_guard.require_match(member, stashed, steps.cluster.terms)
         return subject
 
     return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))
@@ -79,17 +75,16 @@ def _scripts(
         *([("--uninstall-remove", "data")] if settings.rm_data else []),
         *([("--uninstall-remove", "software")] if settings.rm_pkg else []),
     ]
-    previous = steps.context.previous
     names = [("--cert-name", name) for name in model.cert_names]
-    if previous.has_moved(model):
+    if move := steps.member.move:
         desired += [("--moved-to", model.node.address), *steps.move, *names]
         names = []
-        if former := moves.expects_data_from(previous, model, steps.context.restored):
+        if former := move.expects_data_from:
             desired.append(("--moved-from", former))
     # For the first run only, since changes of `create` are ignored. The peers know whether the
     # cluster has removed the member whose data the node may hold.
-    once = ("--peers", steps.present_peers, "--quota", str(settings.quota_bytes))
-    now = steps.context.now if clock.is_new_node(steps.context.previous, model) else 0
+    once = ("--peers", steps.member.peers, "--quota", str(settings.quota_bytes))
+    now = steps.context.now if steps.member.node.is_new else 0
     removal = [
         *steps.raised,
         *(["--remove-data"] if settings.rm_data else []),
@@ -99,9 +94,9 @@ def _scripts(
     first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
     first += [("--service", name) for name in steps.cluster.services_of(model)]
     first += timing_flags(steps.cluster)
-    if restore.needs_age(previous, steps.cluster, model.name):
+    if steps.member.node.needs_age:
         first.append(("--needs-age",))
-    if adoption := steps.context.adopting:
+    if adoption := steps.plan.adopting:
         first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
     line = partial(steps.machine.through_upload, path, subject)
     return Scripts(
@@ -161,15 +156,14 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
 
     It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
     """
-    model, previous = steps.model, steps.context.previous
-    recorded = previous.of(model.name).data_notices
+    model, recorded = steps.model, steps.member.node.data_notices
     machine = f" on {resource_names.without_separator(model.node.address)}"
     if address_is_output and not any(f"{machine}, " in each for each in recorded):
         # A saved plan has every name, but not the address of a new machine. Later updates keep the
         # name as it is.
         machine = ""
     fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
-    if steps.context.adopting and steps.cluster.settings.rm_data:
+    if steps.plan.adopting and steps.cluster.settings.rm_data:
         # True before and after: the update that finishes the adoption leaves this name.
         fate = "deleted with it only after a finished adoption"
     if model.lost:

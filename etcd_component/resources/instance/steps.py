@@ -6,54 +6,51 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.model import Instance, resource_names
+from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
-from etcd_component.plan import backup_first, moves
+from etcd_component.plan import backup_first
+from etcd_component.plan.types import ClusterPlan, MemberPlan
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
-from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.records.cluster import ClusterRecord
 
 Options = Sequence[str | Sequence[str]]
 """Flags of the agent, or flags with their values."""
 
 
-def _to_run_again(previous: ClusterRecord, model: Instance) -> Sequence[Step]:
-    """The steps whose work may be undone, although none of their inputs changes."""
-    applied = previous.of(model.name)
+def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
+    """Return the steps whose work may be undone, although none of their inputs changes."""
     # Guarding a node again empties the fence's list, which only the guard itself brings back.
-    guard: Sequence[Step] = ("guard",) if Operation.DESTROY in previous.under_way else ()
-    # A removal deletes the configuration's step first, and the uninstall also deletes the upload.
-    # Once an update has declared the instance again, its removal looks like a join.
-    removals = {Operation.DESTROY, Operation.SHRINK, Operation.GROW}
-    if applied.config is None and previous.under_way & removals:
+    guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
+    if member.node.is_half_removed:
         return "login", "agent", "node", *guard
-    # A reverted edit gives the rollout its former inputs again.
-    return ("rollout", *guard) if applied.has_other_files else guard
+    # After a reverted edit Pulumi sees no change in the rollout, although the node has other files.
+    return ("rollout", *guard) if member.repeats_rollout else guard
 
 
 class Steps:
     """An instance as its Commands see it."""
 
-    def __init__(self, parent: pulumi.Resource, model: Instance, context: ClusterContext) -> None:
+    def __init__(
+        self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext
+    ) -> None:
         """`parent` is the instance's component."""
         previous = context.previous
+        plan, model = context.plan, member.instance
         self.parent, self.model, self.context = parent, model, context
-        self.cluster = context.cluster
-        is_backup_deferred = context.is_new or backup_first.can_wait(previous, self.cluster, model)
+        self.plan, self.member, self.cluster = plan, member, plan.cluster
+        is_backup_deferred = plan.bootstrap.is_first_attempt or backup_first.can_wait(
+            previous, self.cluster, model
+        )
         self.machine = Machine(
             model.node,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
-            must_run=[*map(self.name, _to_run_again(previous, model))],
+            must_run=[*map(self.name, _to_run_again(plan, member))],
             defer=[self.name("backup-first")] if is_backup_deferred else [],
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
-        self.is_permanent = model.lost or previous.is_permanent(model.name)
-        self.former = None if self.is_permanent else previous.instances.get(model.name)
-        """The instance as it was tried before, if it has not joined."""
         self.subject = context.owner.apply(
             lambda owner: ("--cluster", model.cluster, "--name", model.name, "--owner", owner)
         )
@@ -113,7 +110,7 @@ class Steps:
 
         Raising one runs all commands again, on a machine that may lack anything.
         """
-        model, restored = self.model, self.context.restored
+        model, restored = self.model, self.plan.restore_number
         numbers = [("--rejoin", model.rejoin), ("--repair", model.repair), ("--restored", restored)]
         return [(flag, str(number)) for flag, number in numbers if number]
 
@@ -123,7 +120,7 @@ class Steps:
 
         With it, a step also runs for the return to an address that the state still has for it.
         """
-        number = moves.number(self.context.previous, self.model)
+        number = self.member.move_number
         return [("--move", str(number))] if number else []
 
     @property
@@ -132,17 +129,6 @@ class Steps:
 
         A machine that rejoins has an empty disk, and the others may lack anything.
         """
-        model, restored = self.model, self.context.restored
+        model, restored = self.model, self.plan.restore_number
         numbers = [("", model.rejoin), ("repair-", model.repair), ("restore-", restored)]
         return "".join(f"-{label}{number}" for label, number in numbers if number)
-
-    @property
-    def present_peers(self) -> str:
-        """All that may be members now: also those that leave in this update, after all have joined.
-
-        A whole cluster may be replaced in one edit.
-        """
-        declared = {instance.name for instance in self.cluster.instances}
-        recorded = self.context.previous.peer_urls
-        leaving = [f"{name}={url}" for name, url in recorded.items() if name not in declared]
-        return ",".join(filter(None, [self.cluster.peers_of(self.model), *leaving]))

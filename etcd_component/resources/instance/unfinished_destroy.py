@@ -12,14 +12,13 @@ import pulumi
 
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text, render
-from etcd_component.model import Node, resource_names
+from etcd_component.model import resource_names
 from etcd_component.remote_agent.command_line import if_claimed
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources import display, ordering
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance.steps import Steps
-from etcd_component.shared.operations.operations import Operation
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
@@ -28,15 +27,7 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
     The guard itself depends on that resource, so it would come too late for a replacement. The step
     stays in the state afterwards, and runs again only after another unfinished destroy.
     """
-    model, context = steps.model, steps.context
-    previous, applied = context.previous, context.previous.of(model.name)
-    if Operation.DESTROY in previous.under_way:
-        is_unguarded = model.name in previous.present
-    else:
-        # If the first update never finished, only the node knows whether it has a member.
-        is_new = Operation.CREATE in previous.under_way
-        is_unguarded = is_new and applied.claim is not None and not applied.has_guard
-    if model.lost or not is_unguarded:
+    if not steps.member.node.needs_guard_first:
         steps.freeze("reguard")
         return []
     options = ["--safeguard"] if steps.is_protected else []
@@ -46,7 +37,7 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
             lambda subject: steps.machine.first_contact("guard", *subject, options=options)
         ),
         # The time is what makes it run again.
-        stdin=pulumi.Output.format("{}# {}\n", if_claimed(), context.now),
+        stdin=pulumi.Output.format("{}# {}\n", if_claimed(), steps.context.now),
         opts=steps.after([], hide_diffs=["stdin"]),
     )
     return [command]
@@ -59,15 +50,14 @@ def leave(
 
     Raises RunError if the state does not show how to reach one.
     """
-    previous, cluster = context.previous, context.cluster
-    if Operation.DESTROY not in previous.under_way:
+    plan, cluster = context.plan, context.cluster
+    if not plan.unfinished_destroy:
         return []
     done: list[pulumi.Resource] = []
-    for name in previous.leaving(cluster):
-        login = previous.of(name).claimed_with
-        if login is None:
+    for member in plan.leaving:
+        name, node = member.name, member.node
+        if node is None:
             raise display.run_error(render(_unknown_login(name), cluster.terms))
-        node = Node(previous.instances[name].address, login)
         machine = Machine(node, NODE_PROGRAM, lost=False, terms=cluster.terms)
         command = machine.run(
             resource_names.of_step(name, "leave"),

@@ -23,12 +23,11 @@ class LeftBehind:
     def __str__(self) -> str:
         return f"{self.name} ({self.address})" if self.address else self.name
 
+    def stash_name(self, cluster: str) -> str:
+        """Return a sentence, because the preview of `pulumi destroy` shows only types and names."""
+        place = resource_names.without_separator(self.address) or self
+        return f"{cluster}: {place}{STASH_SUFFIX}"
+
 
 UNRECORDED: Final = LeftBehind("any machine that was lost at the time", "", "", "")
 """Stands for those whose lines were deleted under a release up to 0.4, which kept no record."""
-
-
-def stash_name(cluster: str, machine: LeftBehind) -> str:
-    """A sentence, because the preview of `pulumi destroy` shows only types and names."""
-    place = resource_names.without_separator(machine.address) or machine
-    return f"{cluster}: {place}{STASH_SUFFIX}"

@@ -53,6 +53,11 @@ class MachineRecord:
         return self.claim is not None
 
     @property
+    def first_address(self) -> str:
+        """Return the address at which it was claimed, before any move; empty if unknown."""
+        return self.claim.first_address if self.claim else ""
+
+    @property
     def claimed_with(self) -> Login | None:
         """The login with which it would be uninstalled; None if that cannot be decrypted."""
         return self.claim.login if self.claim else None

@@ -4,8 +4,6 @@ The states are made from the resources that the program registers, so these cell
 from the state to the record, through the table and all other refusals, to the preview's words.
 """
 
-from datetime import UTC, datetime
-
 import pytest
 
 from etcd_component.advice.remedy import steps
@@ -19,6 +17,7 @@ from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import begun, exported, interrupted, interrupted_exports
 from tests.unit.models import setting
 from tests.unit.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import NOW, recorded
 
 REFUSED = {
@@ -51,9 +50,7 @@ def refusals(previous, model):
 
 def preview(previous, model):
     leaving = [*removals.leaving(stack_of(previous), [model])]
-    return planned(
-        stack_of(previous), [model], None, leaving, datetime.fromtimestamp(NOW, UTC)
-    ).text
+    return planned(stack_plan_of(previous, model, now=NOW), leaving).text
 
 
 @each_operation

@@ -20,8 +20,9 @@ from etcd_component.model import (
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, stack_of, state_after
+from tests.unit.exported import export, state_after
 from tests.unit.models import with_all, with_instance
+from tests.unit.plans import stack_plan_of
 from tests.unit.preview.summaries import NO_CHANGES, NOW, summary
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.states import after
@@ -103,11 +104,14 @@ def test_removals_are_reported_last() -> None:
     four = dataclasses.replace(
         cluster(2), instances=(*cluster(2).instances, Instance("etcd", 4, node("10.10.10.13")))
     )
-    assert planned(stack_of(after(3)), [four], None, leaving, NOW).text == (
+    assert planned(stack_plan_of(after(3), four, now=NOW.timestamp()), leaving).text == (
         "Cluster etcd: etcd-4 (10.10.10.13) joins. Finally, etcd-3 (10.10.10.12) leaves cluster"
         " etcd; its data in /data/etcd is deleted."
     )
-    assert planned(stack_of(after(3)), [cluster(2)], None, leaving, NOW).text == f"{leaving[0]}."
+    assert (
+        planned(stack_plan_of(after(3), cluster(2), now=NOW.timestamp()), leaving).text
+        == f"{leaving[0]}."
+    )
 
 
 def test_the_removal_of_a_lost_member_is_reported_once() -> None:

@@ -2,7 +2,6 @@
 
 import ssl
 from dataclasses import replace
-from datetime import UTC, datetime
 from types import SimpleNamespace
 
 import pytest
@@ -25,6 +24,7 @@ from etcd_component.status.analysis import analyze
 from tests.unit import half_done
 from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.models import with_instance
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import OWNER, cluster, recorded
 from tests.unit.status.observations import (
     exported,
@@ -45,7 +45,7 @@ def older():
 
 
 def summary(model):
-    return planned(stack_of(older()), [model], None, [], datetime.now(UTC)).text
+    return planned(stack_plan_of(older(), model)).text
 
 
 @pytest.fixture
@@ -157,7 +157,5 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
     review._previous = stack_of(previous)
     review._observed = Observed(Configuration((model,), ()), drift=observer)
-    text = planned(
-        stack_of(previous), [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date()
-    ).text
+    text = planned(stack_plan_of(previous, model), up_to_date=review._up_to_date()).text
     assert text.startswith(f"Cluster etcd: {expected}")

@@ -1,7 +1,6 @@
 """Zones in an inventory, and what a preview says about them."""
 
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
@@ -9,7 +8,8 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.preview import zones
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.exported import record_of, state_after
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.zoned import zoned
 
@@ -81,7 +81,7 @@ def test_the_summary_describes_a_change_of_zones():
     previous = state_after(recorded(zoned("abc", "a")))
 
     def summary(model):
-        return planned(stack_of(previous), [model], None, [], datetime.now(UTC)).text
+        return planned(stack_plan_of(previous, model)).text
 
     assert summary(zoned("abc", "a")).startswith("No changes")
     assert summary(zoned("ad-", "d")) == (

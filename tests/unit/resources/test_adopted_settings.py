@@ -17,8 +17,9 @@ from tests.unit.adopted_states import (
     adopting,
     refusal,
 )
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.exported import record_of, state_after
 from tests.unit.models import with_all
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 WITH_KEY = {**KEYLESS, "ca_key": unlocked(FORMER.key)}
@@ -35,11 +36,11 @@ def test_a_new_host_joins_although_it_inherits_etcd_repair():
 
 def preview(previous, **settings):
     return planned(
-        stack_of(previous),
-        [adoption.from_record(record_of(previous), cluster(2, **settings))],
-        None,
-        (),
-        NOW,
+        stack_plan_of(
+            previous,
+            adoption.from_record(record_of(previous), cluster(2, **settings)),
+            now=NOW.timestamp(),
+        )
     ).text
 
 

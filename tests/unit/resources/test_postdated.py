@@ -2,7 +2,6 @@
 
 import time
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
@@ -11,8 +10,9 @@ from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.preview.changes.summary import planned
 from tests.expiry import redated
-from tests.unit.exported import stack_of, state_after
+from tests.unit.exported import state_after
 from tests.unit.external_cas import after, refusal
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node, record, recorded
 
 OWN = Authority()
@@ -40,7 +40,7 @@ def validities(recording):
 
 
 def summary(previous, model):
-    return planned(stack_of(previous), [model], None, [], datetime.now(UTC)).text
+    return planned(stack_plan_of(previous, model)).text
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,6 @@
 """Which changes of the CA are refused, from the inventory to `Review`."""
 
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
@@ -11,6 +10,7 @@ from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
 from tests.unit.exported import record_of, stack_of, state_after
 from tests.unit.external_cas import EXPIRED, OTHER, OWN, RENEWED, VALID, after, external, refusal
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, record, recorded
 
 
@@ -76,9 +76,7 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
     ],
 )
 def test_preview_describes_it(before, desired, parts):
-    text = planned(
-        stack_of(after(**before)), [cluster(3, **desired)], None, [], datetime.now(UTC)
-    ).text
+    text = planned(stack_plan_of(after(**before), cluster(3, **desired))).text
     assert all(part in text for part in parts), text
 
 

@@ -1,0 +1,315 @@
+"""These values say what an update does. The preview words them, and the resources register them.
+
+`plan.build` makes them, also for an edit that a check then refuses.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import NamedTuple
+
+from etcd_component.inventory import Configuration
+from etcd_component.model import Cluster, Instance, Node, Restore
+from etcd_component.model.adoption import Adoption
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.left_behind import LeftBehind
+from etcd_component.state.records.stack import StackRecord
+
+# ---- members
+
+
+class MemberAction(Enum):
+    """The update does one of these to the membership of each declared instance."""
+
+    FOUND = auto()
+    """The instance is part of a new cluster."""
+    JOIN = auto()
+    ADOPT = auto()
+    KEEP = auto()
+    """The member stays. It may also restart, rejoin, move or be repaired."""
+    SKIP = auto()
+    """The member stays, but the update leaves it out because its machine is down."""
+    REMOVE_LOST = auto()
+    IGNORE_LOST = auto()
+    """An earlier update has removed the lost member."""
+
+
+class MemberFiles(NamedTuple):
+    """A member runs with this `etcd.yaml` and this systemd unit."""
+
+    config: str
+    unit: str
+
+
+@dataclass(frozen=True, slots=True)
+class MovePlan:
+    """A member gets another address in this update, or got one earlier and keeps those steps."""
+
+    begins: bool
+    is_pending: bool
+    """The cluster may not know the new peer URL yet."""
+    expects_data_from: str
+    """The node must find the data that the member had at this address. Empty if it need not."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodePlan:
+    """The update claims and prepares the machine of an instance."""
+
+    is_new: bool
+    """No update has claimed this machine yet."""
+    is_reinstalled: bool
+    """The update uploads all files, because the machine may lack any of them."""
+    is_half_removed: bool
+    """A removal that is now undone may have deleted the agent, so the claim runs again."""
+    needs_guard_first: bool
+    """The machine may hold a member without a guard, so it is guarded before it is claimed."""
+    needs_age: bool
+    """The machine encrypts or decrypts backups."""
+    first_address: str
+    """The claim identifies the machine by this address, which stays the same after a move."""
+    corrects_address: bool
+    """The instance was tried at another address, and never joined."""
+    origin: tuple[str, ...]
+    """The state remembers the address, data directory and role with which the instance joins."""
+    corrects_origin: bool
+    """The instance was tried with another origin, and never joined."""
+    changes_resource_ids: bool
+    """The machine comes from other Pulumi resources than in the last update."""
+    data_notices: tuple[str, ...]
+    """The update renames these lines of Pulumi's tree, which say what happens to the data."""
+
+
+@dataclass(frozen=True, slots=True)
+class MemberPlan:
+    """The update does this to one declared instance."""
+
+    instance: Instance
+    action: MemberAction
+    node: NodePlan
+    files: MemberFiles = field(repr=False)
+    peers: str
+    """A join asks these members, as `name=peer-url,...`. They include those that leave later."""
+    resumes_bootstrap: bool
+    """The instance was waiting for other founders when the last update ended."""
+    is_promoted: bool
+    starts_early: bool
+    """If its etcd is stopped, it starts before any member joins, restarts or leaves."""
+    restarts: bool
+    repeats_rollout: bool
+    """An interrupted update has installed other files, so the member restarts if it loaded them."""
+    rejoins: bool
+    """Its join replaces lost or corrupt data with that of the other members."""
+    repairs: bool
+    """Its claim begins a repair."""
+    is_rejoin_raised: bool
+    """`etcd_rejoin` has grown since the member joined. A destroy alone only sets `rejoins`."""
+    is_repair_raised: bool
+    """`etcd_repair` has grown since the member joined, so a repair begins or continues."""
+    move: MovePlan | None
+    move_number: int
+    """The member has changed its address so many times, this update included."""
+
+    @property
+    def name(self) -> str:
+        """Return the name of the instance."""
+        return self.instance.name
+
+    @property
+    def begins_move(self) -> bool:
+        """Tell whether the member has another address than in the last update."""
+        return self.move is not None and self.move.begins
+
+    @property
+    def is_moving(self) -> bool:
+        """Tell whether the update begins or continues a move of the member."""
+        return self.move is not None and self.move.is_pending and not self.instance.lost
+
+
+@dataclass(frozen=True, slots=True)
+class LeavingMember:
+    """A member is no longer declared, so it leaves at the end of the update."""
+
+    name: str
+    node: Node | None
+    """None if the login in the state cannot be decrypted."""
+    is_retained: bool
+    """With `retain_on_delete`, Pulumi only forgets the member, which stays in its cluster."""
+
+
+@dataclass(frozen=True, slots=True)
+class Removal:
+    """The instance `through` removes a member that cannot leave by itself."""
+
+    name: str
+    peer_url: str
+    through: str
+    is_done: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class BootstrapPlan:
+    """The founding members form the cluster once."""
+
+    is_allowed: bool
+    """If false, instances can only join, because the cluster exists without its founders."""
+    is_first_attempt: bool
+    """No member can run before this update starts it."""
+    is_corrected: bool
+    """The update replaces the recorded founders, none of which has joined."""
+
+
+# ---- restore, destroy and adoption
+
+
+@dataclass(frozen=True, slots=True)
+class RestorePlan:
+    """The update replaces all data of the cluster."""
+
+    wanted: Restore
+    seed: str
+    """This instance restores the data, and the others then join it."""
+    request: str
+    """A later attempt compares this digest of `from` to find out whether it was corrected."""
+    begun_at: str
+    """An interrupted attempt had this seed. Empty without one."""
+    begun_source: str
+    """The restore continues with this backup or kept data, even if a newer one exists."""
+    backs_up_first: bool
+
+
+@dataclass(frozen=True, slots=True)
+class FencingPlan:
+    """Machines that miss a restore must not serve their former data."""
+
+    left_behind: tuple[LeftBehind, ...]
+    """After the update, these machines may still have data from before a restore."""
+    returning: tuple[Instance, ...]
+    """These members were lost during the last restore, and are no longer marked as lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnfinishedDestroy:
+    """The update takes back a destroy that has failed or was interrupted."""
+
+    uninstalled: tuple[Instance, ...]
+    """The update installs these instances again."""
+    survivors: tuple[str, ...]
+    """The destroy has not uninstalled these members. Some may no longer be declared."""
+
+
+@dataclass(frozen=True, slots=True)
+class AdoptionPlan:
+    """This update or an earlier one takes over a running cluster."""
+
+    found: Adoption
+    is_pending: bool
+    has_begun: bool
+    """An earlier update has claimed a node."""
+    is_corrected: bool
+    """`found` replaces what an attempt has recorded that claimed no node."""
+    enables_auth: bool
+    """The cluster came without authentication, and has it after the update."""
+    orders_guards: bool
+    """The guards keep the order that the adoption gave them."""
+    notified: frozenset[str]
+    """The nodes of these instances already know that the adoption is finished."""
+
+
+# ---- the whole update
+
+
+class Mode(Enum):
+    """An update finds its cluster in one of these stages. A restore can come with any of them."""
+
+    CREATE = auto()
+    """The cluster has no member."""
+    ADOPT = auto()
+    UPDATE = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """An update begins, continues or reverts an operation of the table."""
+
+    operation: Operation
+    denial: str
+    """Its refusal begins with these words, such as "etcd-4 cannot join"."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterPlan:
+    """The update does this to one cluster."""
+
+    cluster: Cluster
+    previous: ClusterRecord
+    """Checks and sentences may refer to the last update. The steps of `resources` must not."""
+    now: float
+    """The plan holds for this time, in seconds since 1970."""
+    mode: Mode
+    bootstrap: BootstrapPlan
+    members: Mapping[str, MemberPlan]
+    """Each declared instance has an entry under its name, in the order of their numbers."""
+    leaving: tuple[LeavingMember, ...]
+    lost: tuple[Removal, ...]
+    unjoined: tuple[Removal, ...]
+    """The cluster may list these instances, which never joined, under an outdated peer URL."""
+    deletes_instances: bool
+    """Pulumi deletes the resources of an instance, which need not be a member."""
+    restore: RestorePlan | None
+    restore_number: int
+    """All commands carry the number of the last restore, pending or not. It is 0 without one."""
+    abandoned_restore: int
+    """The update gives up the unfinished restore with this number. It is 0 without one."""
+    deletes_former_data: bool
+    """The nodes delete the data that they have kept from before the last restore."""
+    fencing: FencingPlan
+    unfinished_destroy: UnfinishedDestroy | None
+    adoption: AdoptionPlan | None
+    operations: tuple[Request, ...] = ()
+    """The table is asked about these. They follow from the other fields."""
+
+    def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
+        """Return the members that have one of these actions."""
+        return [each for each in self.members.values() if each.action in actions]
+
+    @property
+    def present(self) -> list[MemberPlan]:
+        """Return the instances that are not lost."""
+        return [each for each in self.members.values() if not each.instance.lost]
+
+    @property
+    def joining(self) -> list[MemberPlan]:
+        """Return the instances that become members."""
+        return self.members_to(MemberAction.FOUND, MemberAction.JOIN, MemberAction.ADOPT)
+
+    @property
+    def staying(self) -> list[MemberPlan]:
+        """Return the instances that are members before and after the update."""
+        return self.members_to(MemberAction.KEEP, MemberAction.SKIP)
+
+    @property
+    def moving(self) -> list[MemberPlan]:
+        """Return the members whose move the update begins or continues."""
+        return [each for each in self.members.values() if each.is_moving]
+
+    @property
+    def adopting(self) -> Adoption | None:
+        """Return the adoption that the update begins or continues."""
+        return self.adoption.found if self.adoption and self.adoption.is_pending else None
+
+
+@dataclass(frozen=True, slots=True)
+class StackPlan:
+    """The update does this to the clusters of one configuration."""
+
+    configuration: Configuration
+    previous: StackRecord
+    now: float
+    clusters: tuple[ClusterPlan, ...]
+
+    def cluster(self, name: str) -> ClusterPlan:
+        """Return the plan of a cluster that the configuration declares."""
+        (found,) = (each for each in self.clusters if each.cluster.name == name)
+        return found

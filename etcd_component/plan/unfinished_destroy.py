@@ -1,0 +1,19 @@
+"""An update takes back a destroy that has not finished."""
+
+from etcd_component.model import Cluster
+from etcd_component.plan.types import UnfinishedDestroy
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> UnfinishedDestroy | None:
+    """Return what the destroy has left, or None if none is under way."""
+    if Operation.DESTROY not in previous.under_way:
+        return None
+    uninstalled = (
+        each
+        for each in cluster.present
+        if not previous.of(each.name).is_member
+        and (each.name in previous.instances or each.endpoint in previous.endpoints)
+    )
+    return UnfinishedDestroy(tuple(uninstalled), survivors=tuple(previous.present))
