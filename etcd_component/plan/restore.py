@@ -15,6 +15,7 @@ def planned(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     wanted = pending(previous, cluster)
     if wanted is None:
         return None
+    members = previous.members
     return RestorePlan(
         wanted=wanted,
         seed=seed(previous, cluster),
@@ -22,6 +23,7 @@ def planned(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
         begun_at=begun_at(previous, cluster),
         begun_source=begun_source(previous, cluster),
         backs_up_first=cluster.settings.backup is not None and not wanted.skip_backup,
+        to_fence=tuple(each for each in cluster.instances if each.lost and each.name in members),
     )
 
 

@@ -177,6 +177,8 @@ class RestorePlan:
     begun_source: str
     """The restore continues with this backup or kept data, even if a newer one exists."""
     backs_up_first: bool
+    to_fence: tuple[Instance, ...]
+    """These members are lost, so the restore cannot stop them."""
 
 
 @dataclass(frozen=True, slots=True)

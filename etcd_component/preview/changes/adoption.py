@@ -5,27 +5,27 @@ from collections.abc import Iterator, Mapping
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption_changes
+from etcd_component.plan.types import AdoptionPlan, ClusterPlan
 from etcd_component.preview.changes import access, timers
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.shared.adoption.found import ACCEPTED, OURS, Found
-from etcd_component.state.records.cluster import ClusterRecord
 
 _FAULT_TOLERANT = 3
 """The fewest voters that keep their quorum while one restarts."""
 
 
-def changes(previous: ClusterRecord, cluster: Cluster, adoption: Adoption) -> Iterator[str]:
-    """The clauses of a preview's paragraph."""
-    if previous.adoption.has_begun:
+def changes(plan: ClusterPlan, pending: AdoptionPlan) -> Iterator[str]:
+    """Describe an adoption that the update begins or continues."""
+    previous, cluster, adoption = plan.previous, plan.cluster, pending.found
+    if pending.has_begun:
         yield f"the adoption of {adoption.cluster_id} continues"
     else:
         running = adoption.upgraded_from or adoption.version
         version = f" (etcd {running})" if running else ""
         yield f"the running cluster {adoption.cluster_id}{version} is adopted with its data"
-    if waiting := located(previous.joining(cluster)):
+    if waiting := located(each.instance for each in plan.joining):
         first = "" if previous.members else "after a verified snapshot, "
         verb = "<is|are> taken over from the former stack"
         if adoption.origin != OURS:
@@ -36,7 +36,7 @@ def changes(previous: ClusterRecord, cluster: Cluster, adoption: Adoption) -> It
         keeps = cluster.settings.keeps_certificates
         yield "members keep their certificates" if keeps else "members get new certificates"
     if not adoption.auth:
-        yield f"authentication {'is turned on' if cluster.settings.requires_login else 'stays off'}"
+        yield f"authentication {'is turned on' if pending.enables_auth else 'stays off'}"
     yield from access.changes(previous, cluster, is_adoption=True)
     yield from timers.changes(previous, cluster)
     if cluster.settings.safeguard:

@@ -1,6 +1,6 @@
-"""The changes to the instances of a cluster."""
+"""These sentences say what an update does to the instances of a cluster."""
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text
@@ -8,20 +8,17 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal, moves
-from etcd_component.plan.changes import member_files, restarts
+from etcd_component.plan import ca_renewal
 from etcd_component.plan.requests import has_reached_version
-from etcd_component.preview.changes import unfinished_destroy
+from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
 from etcd_component.preview.changes.certificates import changed_trust, changes_bundle
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.result import digest
 from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.stack import StackRecord
 
 
 class _Change(NamedTuple):
@@ -32,29 +29,25 @@ class _Change(NamedTuple):
     """Appended unchanged: it may quote the inventory."""
 
 
-def joining(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """The instances that join, or that form a new cluster."""
-    returning = unfinished_destroy.uninstalled(previous, cluster)
-    new = [instance for instance in previous.joining(cluster) if instance not in returning]
-    if not new:
-        return
-    names, version = join_words(located(new)), cluster.settings.version
-    if len(new) == len(cluster.present) and not previous.leaving(cluster):
-        # Members whose lines were deleted leave last, so the new ones would join them.
+def joining(plan: ClusterPlan) -> Iterator[str]:
+    """Name the instances that join, or that form a new cluster."""
+    reinstalled = plan.unfinished_destroy.uninstalled if plan.unfinished_destroy else ()
+    new = [each.instance for each in plan.joining if each.instance not in reinstalled]
+    if plan.members_to(MemberAction.FOUND) and not reinstalled:
+        names, version = join_words(located(new)), plan.cluster.settings.version
         yield f"a new cluster of {names} with etcd {version}, TLS and authentication"
-    else:
-        if voters := located(instance for instance in new if not instance.learner):
-            yield sentence(voters, "join<s|>")
-        if learners := located(instance for instance in new if instance.learner):
-            yield sentence(learners, "<joins as a learner|join as learners>")
+        return
+    if voters := located(instance for instance in new if not instance.learner):
+        yield sentence(voters, "join<s|>")
+    if learners := located(instance for instance in new if instance.learner):
+        yield sentence(learners, "<joins as a learner|join as learners>")
 
 
-def moving(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """The members whose machines have new addresses."""
-    moved = moves.unfinished(previous, cluster)
-    if Operation.DESTROY in previous.under_way:
-        # It has deleted the steps of earlier moves, which run again and find nothing to do.
-        moved = [each for each in moved if previous.moves(each)]
+def moving(plan: ClusterPlan) -> Iterator[str]:
+    """Name the members whose machines have new addresses."""
+    cluster, destroy = plan.cluster, plan.unfinished_destroy
+    # A destroy has deleted the steps of earlier moves, which run again and find nothing to do.
+    moved = [each.instance for each in plan.moving if each.begins_move or not destroy]
     if not moved:
         return
     names = [f"{each.name} (to {each.node.address})" for each in moved]
@@ -67,10 +60,9 @@ def moving(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     yield text if len(staying) >= cluster.quorum else f"{text}, and there is no quorum until then"
 
 
-def lost(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """The instances that another member removes, because their nodes are lost."""
-    marked = (instance for instance in cluster.instances if instance.lost)
-    if gone := located(each for each in marked if not previous.of(each.name).is_removed_as_lost):
+def lost(plan: ClusterPlan) -> Iterator[str]:
+    """Name the instances that another member removes, because their nodes are lost."""
+    if gone := located(each.instance for each in plan.members_to(MemberAction.REMOVE_LOST)):
         yield sentence(
             gone,
             Text(
@@ -80,48 +72,43 @@ def lost(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def changed(
-    previous: ClusterRecord, cluster: Cluster, up_to_date: Collection[str] = ()
-) -> Iterator[str]:
-    """The changes to existing members, a sentence for all with the same changes."""
+def changed(plan: ClusterPlan, up_to_date: Collection[str] = ()) -> Iterator[str]:
+    """Describe the changes to existing members. Those with the same changes share a sentence."""
     names_by_changes: dict[tuple[_Change, ...], list[str]] = {}
-    for instance in cluster.present:
-        is_member = instance.name in previous.members
-        if is_member and (changes := tuple(_changes(previous, cluster, instance, up_to_date))):
-            names_by_changes.setdefault(changes, []).append(instance.name)
+    for member in plan.staying:
+        if changes := tuple(_changes(plan, member, up_to_date)):
+            names_by_changes.setdefault(changes, []).append(member.name)
     for changes, names in names_by_changes.items():
         predicates = (agreeing(change.template, names) + change.detail for change in changes)
         yield f"{join_words(names)} " + join_words(predicates)
 
 
-def outdated_agents(previous: StackRecord, clusters: Iterable[Cluster]) -> list[str]:
-    """The members on whose nodes the agent is updated to this checkout's."""
+def outdated_agents(plan: StackPlan) -> list[str]:
+    """Name the members whose nodes have another agent than this program."""
     program = agent_file.sha256()
     return [
-        instance.name
-        for cluster in clusters
-        for instance in cluster.present
-        if instance.name in previous.cluster(cluster.name).members
-        and (claim := previous.cluster(instance.cluster).of(instance.name).claim)
-        and claim.agent != program
+        member.name
+        for cluster in plan.clusters
+        for member in cluster.staying
+        if (claim := cluster.previous.of(member.name).claim) and claim.agent != program
     ]
 
 
 def _changes(
-    previous: ClusterRecord, cluster: Cluster, instance: Instance, up_to_date: Collection[str]
+    plan: ClusterPlan, member: MemberPlan, up_to_date: Collection[str]
 ) -> Iterator[_Change]:
-    applied = previous.of(instance.name)
-    if applied.is_learner and not instance.learner:
+    previous, cluster, instance = plan.previous, plan.cluster, member.instance
+    if member.is_promoted:
         yield _Change("<is|are> promoted from learner to voter")
-    if instance.rejoin > applied.joined_with.rejoin:
+    if member.is_rejoin_raised:
         yield _Change(
             "rejoin<s|> with the data of the other members if <its|their> own is lost or corrupt",
             Text(" ({etcd_rejoin} {rejoin})", rejoin=instance.rejoin),
         )
-    if instance.repair > applied.joined_with.repair:
+    if member.is_repair_raised:
         detail = Text(" ({etcd_repair} {repair})", repair=instance.repair)
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
-    if Operation.DESTROY in previous.under_way:
+    if plan.unfinished_destroy:
         # The steps that record its files may be deleted, so only the version can be compared.
         version = previous.version_of(instance)
         if version not in {"", cluster.settings.version}:
@@ -133,23 +120,21 @@ def _changes(
         has_begun = has_reached_version(previous, cluster) or any(
             each.name in up_to_date for each in cluster.present
         )
-        yield from _restart(previous, cluster, instance, has_begun=has_begun)
+        yield from _restart(plan, member, has_begun=has_begun)
 
 
-def _restart(
-    previous: ClusterRecord, cluster: Cluster, instance: Instance, *, has_begun: bool
-) -> Iterator[_Change]:
-    """The reasons for a restart; none if the fingerprint of the rollout stays the same.
+def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Iterator[_Change]:
+    """Say whether the member restarts, and why.
 
     `has_begun`: whether a member runs the declared minor version, so that no snapshot is taken.
     """
+    previous, cluster, instance, files = plan.previous, plan.cluster, member.instance, member.files
     applied, desired_version = previous.of(instance.name), cluster.settings.version
     if applied.rollout is None:
         yield _Change("continue<s|> the interrupted update")
         return
-    files = member_files(cluster, instance)
-    if not restarts(previous, cluster, instance, files):
-        if applied.has_other_files and not instance.is_absent:
+    if not member.restarts:
+        if member.repeats_rollout and member.action is not MemberAction.SKIP:
             yield _Change("restart<s|> if <it has|they have> loaded the files of the last update")
         return
     version = applied.rollout.version
@@ -190,7 +175,7 @@ def _version(before: str, after: str, *, has_begun: bool = False) -> _Change:
 
 
 def _source(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    """Another source of etcd's binary for the same version."""
+    """Describe another source of etcd's binary for the same version."""
     binary = previous.of(instance.name).binary
     settings = cluster.settings
     if binary is None or binary.version != settings.version:

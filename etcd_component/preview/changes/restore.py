@@ -1,52 +1,53 @@
-"""What a restore does to the data, in words."""
+"""These sentences say what a restore does to the data."""
 
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
-from etcd_component.plan.restore import begun_source, deletes_former_data, pending
+from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.values.times import how_old, utc
-from etcd_component.state.records.cluster import ClusterRecord
 
 
-def changes(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[str]:
-    """What happens to data."""
-    if deletes_former_data(previous, cluster):
+def changes(plan: ClusterPlan) -> Iterator[str]:
+    """Describe a restore that the update performs, gives up or cleans up after."""
+    if plan.deletes_former_data:
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
-    wanted = pending(previous, cluster)
-    if wanted and wanted.done_on:
-        yield from _done_on_nodes(cluster, wanted)
-        yield from fence_warnings(previous, cluster)
-    elif wanted:
-        if wanted.backup:
-            wanted = replace(wanted, backup=begun_source(previous, cluster) or wanted.backup)
-        is_formed = previous.is_formed
-        keeps = ", and each node that has data keeps a copy" if is_formed else ""
-        yield Text(
-            "ALL DATA IS REPLACED by {source}: later writes are lost, clients' watches end,"
-            " users and passwords become those of the {inventory}{keeps}",
-            source=_source(wanted, now),
-            keeps=keeps,
-        )
-        yield from fence_warnings(previous, cluster)
-        if is_formed and cluster.settings.backup:
-            yield (
-                "THE CURRENT DATA IS NOT BACKED UP (skip_backup)"
-                if wanted.skip_backup
-                else "the current data is backed up before that"
-            )
-        yield from _clients(cluster, wanted)
-    elif number := previous.restoring:
+    restore = plan.restore
+    if restore and restore.wanted.done_on:
+        yield from _done_on_nodes(plan.cluster, restore.wanted)
+        yield from fence_warnings(restore)
+    elif restore:
+        yield from _replacement(plan, restore)
+        yield from _clients(plan.cluster, restore.wanted)
+    elif number := plan.abandoned_restore:
         # The state lacks a switch that was interrupted, but the nodes know of it.
         yield (
             f"restore {number} is given up, and the members run with their former data; the nodes"
             " refuse that if one serves the restored data already"
+        )
+
+
+def _replacement(plan: ClusterPlan, restore: RestorePlan) -> Iterator[str]:
+    wanted, has_data = restore.wanted, plan.previous.is_formed
+    if wanted.backup:
+        wanted = replace(wanted, backup=restore.begun_source or wanted.backup)
+    yield Text(
+        "ALL DATA IS REPLACED by {source}: later writes are lost, clients' watches end,"
+        " users and passwords become those of the {inventory}{keeps}",
+        source=_source(wanted, plan.now),
+        keeps=", and each node that has data keeps a copy" if has_data else "",
+    )
+    yield from fence_warnings(restore)
+    if has_data and plan.cluster.settings.backup:
+        yield (
+            "the current data is backed up before that"
+            if restore.backs_up_first
+            else "THE CURRENT DATA IS NOT BACKED UP (skip_backup)"
         )
 
 
@@ -91,7 +92,7 @@ def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:
         yield "the current data stays, and only the state is brought up to date"
 
 
-def _source(restore: Restore, now: datetime) -> str:
+def _source(restore: Restore, now: float) -> str:
     if restore.survivor:
         return f"that of {restore.survivor}"
     if restore.kept:
@@ -101,14 +102,13 @@ def _source(restore: Restore, now: datetime) -> str:
     name = BackupName.parse(restore.backup)
     if name is None:
         return "the newest backup"
-    age = how_old(now.timestamp() - name.taken)
+    age = how_old(now - name.taken)
     return f"the backup of {utc(name.taken)}, {age}, at revision {name.revision}"
 
 
-def fence_warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """What the operator must do about the lost members of a cluster that is being restored."""
-    members = previous.members
-    if lost := located(each for each in cluster.instances if each.lost and each.name in members):
+def fence_warnings(restore: RestorePlan) -> Iterator[str]:
+    """Say what the operator must do about the members that the restore cannot stop."""
+    if lost := located(restore.to_fence):
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
             " clients, because one that returns serves the former data with the same credentials"

@@ -56,7 +56,7 @@ def planned(
     ]
     if {cluster.name for cluster in clusters} & {*migration.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
-    elif updated := instances.outdated_agents(previous, clusters):
+    elif updated := instances.outdated_agents(plan):
         is_all = len(updated) == sum(len(cluster.present) for cluster in clusters)
         nodes = "all nodes" if is_all else f"the nodes of {', '.join(updated)}"
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
@@ -78,14 +78,14 @@ def planned(
 
 def _of_cluster(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator[str]:
     previous, cluster, now = plan.previous, plan.cluster, datetime.fromtimestamp(plan.now, UTC)
-    if adopting := plan.adopting:
-        yield from adoption.changes(previous, cluster, adopting)
+    if plan.adoption and plan.adoption.is_pending:
+        yield from adoption.changes(plan, plan.adoption)
         return
-    yield from unfinished_destroy.changes(previous, cluster)
-    yield from restore.changes(previous, cluster, now)
-    yield from instances.moving(previous, cluster)
-    yield from instances.lost(previous, cluster)
-    yield from instances.joining(previous, cluster)
+    yield from unfinished_destroy.changes(plan)
+    yield from restore.changes(plan)
+    yield from instances.moving(plan)
+    yield from instances.lost(plan)
+    yield from instances.joining(plan)
     if plan.mode is Mode.CREATE:
         return
     yield from timers.backup_first(previous, cluster)
@@ -96,7 +96,7 @@ def _of_cluster(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator[str]
     yield from certificates.revocations(previous, cluster)
     if certificates.token_keys(previous, cluster):
         yield "the keys that sign tokens are replaced"
-    yield from instances.changed(previous, cluster, up_to_date)
+    yield from instances.changed(plan, up_to_date)
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
     yield from timers.changes(previous, cluster)

@@ -1,38 +1,25 @@
-"""What an update does to the members of a cluster that a destroy has not finished with."""
+"""These sentences describe an update that takes back an unfinished destroy."""
 
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.model import Cluster, Instance
-from etcd_component.plan import restore
+from etcd_component.plan.types import ClusterPlan, UnfinishedDestroy
 from etcd_component.preview.changes.phrases import located, sentence
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
 _TAKEN_BACK = "an unfinished destroy is taken back"
 
 
-def uninstalled(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
-    """The declared instances whose nodes the destroy has uninstalled."""
-    if Operation.DESTROY not in previous.under_way:
-        return []
-    return [
-        each
-        for each in previous.joining(cluster)
-        if each.name in previous.instances or each.endpoint in previous.endpoints
-    ]
-
-
-def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """Sentences about the members that are left, and about those that were uninstalled."""
-    if Operation.DESTROY not in previous.under_way:
+def changes(plan: ClusterPlan) -> Iterator[str]:
+    """Say what becomes of the members that are left, and of those that were uninstalled."""
+    destroy = plan.unfinished_destroy
+    if destroy is None:
         return
-    members, gone = previous.present, uninstalled(previous, cluster)
-    kept = [each.name for each in cluster.present if each.name in members]
-    is_restored = restore.pending(previous, cluster) is not None
-    if kept and not is_restored:
+    gone = destroy.uninstalled
+    kept = [each.name for each in plan.present if each.name in destroy.survivors]
+    if kept and not plan.restore:
         yield f"{_TAKEN_BACK}: " + sentence(
             kept,
             "keep<s|> <its|their> data, and restart<s|> only if <its|their> files or <its|their>"
@@ -43,24 +30,24 @@ def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
     if not gone:
         return
     again = sentence(located(gone), "<was|were> uninstalled, and <is|are> installed again")
-    if is_restored:
+    if plan.restore:
         yield again
-    elif not cluster.settings.rm_data:
+    elif not plan.cluster.settings.rm_data:
         yield f"{again} with the data that was kept"
-    elif not members:
+    elif not destroy.survivors:
         yield Text(
             "{again} as a new, empty cluster, unless {etcd_restore} names a final snapshot or a"
             " backup",
             again=again,
         )
     else:
-        yield again + _without_data(previous, gone)
+        yield again + _without_data(plan.previous, destroy)
 
 
-def _without_data(previous: ClusterRecord, gone: list[Instance]) -> str:
-    """What members whose data was deleted need, while the cluster still lists them."""
-    members = previous.present
-    voters = [name for name in members if not previous.of(name).is_learner]
+def _without_data(previous: ClusterRecord, destroy: UnfinishedDestroy) -> str:
+    """Say what members without data need while the cluster still lists them."""
+    gone = destroy.uninstalled
+    voters = [name for name in destroy.survivors if not previous.of(name).is_learner]
     absent = [each for each in gone if not each.learner]
     if len(voters) < quorum.quorum(len(voters) + len(absent)):
         return Text(

@@ -3,7 +3,6 @@
 import json
 import time
 from dataclasses import asdict, replace
-from datetime import datetime
 
 import pulumi
 import pytest
@@ -19,6 +18,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
 from tests.unit.exported import record_of, state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, record, recorded
 
 NOW, HOUR, DAY = 1_797_600_000, 3600, 86400
@@ -190,4 +190,4 @@ def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_bega
     model = cluster(3, backup=Backup(), restore=chosen)
     begun = state_after(recorded(model, before=formed(), owner="ours"), without="etcd-restored")
     model = cluster(3, backup=Backup(), restore=LATEST)
-    assert "at revision 77" in next(changes(record_of(begun), model, datetime.now().astimezone()))
+    assert "at revision 77" in next(changes(plan_of(begun, model)))

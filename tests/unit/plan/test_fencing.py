@@ -4,10 +4,13 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.model import Restore
 from etcd_component.plan import fencing
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.state.last_update import Command
 from tests.unit.exported import record_of, state_after
+from tests.unit.models import setting
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -41,9 +44,13 @@ def test_a_member_with_the_restored_data_must_stay(previous):
 
 
 def test_the_operator_is_told_which_machines_to_fence(previous):
-    (warning,) = fence_warnings(record_of(previous), declared({"lost": True}, {}, {}))
+    def warnings(*hosts):
+        model = setting(restore=Restore(2, "etcd-3", survivor="etcd-3"))(declared(*hosts))
+        return [*fence_warnings(plan_of(previous, model).restore)]
+
+    (warning,) = warnings({"lost": True}, {}, {})
     assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")
-    assert not list(fence_warnings(record_of(previous), declared({}, {}, {})))
+    assert not warnings({}, {}, {})
 
 
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):

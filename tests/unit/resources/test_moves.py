@@ -16,6 +16,7 @@ from etcd_component.state.last_update import parse
 from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import exported, interrupted
 from tests.unit.models import with_instance
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, node, recorded
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
@@ -67,7 +68,7 @@ def test_the_next_update_changes_nothing(move):
 def test_an_interrupted_move_is_continued(move):
     after = state(move, without=lambda each: each.name == "etcd-1-move")
     assert "etcd-1 (to 10.10.10.99) moves with its data" in next(
-        instances.moving(record_of(after), moved())
+        instances.moving(plan_of(after, moved()))
     )
 
 

@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
@@ -14,6 +13,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from tests.unit import databases
 from tests.unit.exported import record_of, state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -46,10 +46,10 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     file.write_bytes(databases.snapshot(keys={"/pg/old/initialize": "7589012345678901234"}))
     previous = record_of(state_after(recorded(cluster(3))))
     model = with_scopes(previous, cluster(3, restore=Restore(1, file=str(file))), None)
-    text = " ".join(changes(previous, model, datetime.now(UTC)))
+    text = " ".join(changes(plan_of(previous, model)))
     assert "keys in /pg/now/, /pg/old/ and any other scope are NOT TAKEN BACK" in text
     assert "locks and keys on a lease return for one TTL" in text
     assert "outdated" not in text
     lost = tuple(replace(each, lost=each.seq > 1) for each in model.instances)
-    text = " ".join(changes(previous, replace(model, instances=lost), datetime.now(UTC)))
+    text = " ".join(changes(plan_of(previous, replace(model, instances=lost))))
     assert "their keys of Patroni are outdated" in text
