@@ -14,7 +14,7 @@ from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview import split_brain
-from etcd_component.shared.diagnosis import way_back
+from etcd_component.shared.diagnosis import reconnect
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving, next_start
 from etcd_component.shared.members import version as decide
@@ -177,7 +177,9 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     for row in gated:
         view = _view(row, rows, alarms, step.quota)
         verdict = gate.refusal(view)
-        if not verdict and (reason := _no_next_start(row, step) or _no_way_back(row, report, view)):
+        if not verdict and (
+            reason := _no_next_start(row, step) or _cannot_reconnect(row, report, view)
+        ):
             yield reason
             return
         if isinstance(verdict, gate.LacksSpace):
@@ -197,14 +199,14 @@ def _no_next_start(row: Row, step: PlannedChanges) -> str:
     return next_start.objection(row.name, of_data, has_backups=bool(row.facts.backups))
 
 
-def _no_way_back(row: Row, report: Report, view: gate.View) -> str:
+def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
     """Why the member could not connect to the other voters again; empty if it could."""
     voters = {each.name for each in view.members if each.is_voter}
     # A link to a member that the update has yet to start or to move shows nothing.
     serving = voters & {each.name for each in report.rows if not each.observed.error}
     links = row.facts.readings.network.links if row.facts else ()
     found = [each for each in links if each.is_peer_port and each.name in serving]
-    return way_back.objection(row.name, found, len(voters), is_cure=view.raises_quota)
+    return reconnect.objection(row.name, found, len(voters), is_cure=view.raises_quota)
 
 
 def _is_stopped(row: Row) -> bool:

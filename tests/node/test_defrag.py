@@ -1,4 +1,4 @@
-"""Defragmentation on nodes: a cluster runs out of space, and much goes wrong on the way back."""
+"""Defragmentation on nodes: a cluster runs out of space, and much goes wrong in its recovery."""
 
 from __future__ import annotations
 

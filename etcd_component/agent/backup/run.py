@@ -15,7 +15,7 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
-from etcd_component.agent.member import activity, software, split_brain
+from etcd_component.agent.member import defrag_wait, software, split_brain
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
@@ -174,7 +174,7 @@ def receive(
 ) -> Origin:
     """Save the snapshot of a member. Raises ApiError, Refusal."""
     members = client.members(member.peer_url)
-    activity.await_defragmentation(client, members, waits.busy)
+    defrag_wait.await_defragmentation(client, members, waits.busy)
     connection = client.connection(member.client_url)
     status = parse_status(connection.call("maintenance/status", {}, token))
     names = sorted(each.name for each in members)

@@ -11,8 +11,8 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, leader_zone, next_start, space
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member import defrag_wait, leader_zone, next_start, space
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.waits import attempts
@@ -77,7 +77,7 @@ class Job:
         """Raises Refusal."""
         if not self.session.endpoint:
             # A run that was killed may have left etcd at work.
-            activity.await_defragmentation(self.client, [self.own], self.session.waits.busy)
+            defrag_wait.await_defragmentation(self.client, [self.own], self.session.waits.busy)
             self.session.choose_near(self.instance)
 
     def disarm(self) -> str:

@@ -12,7 +12,7 @@ from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_ha
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.install import archive
-from etcd_component.agent.member import former_files, software, succession
+from etcd_component.agent.member import former_files, software, stack_takeover
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import process, systemd
 from etcd_component.shared.adoption import adoption
@@ -40,7 +40,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
     """
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:
-        succession.require_not_superseded(subject.paths, subject.state, options.owner)
+        stack_takeover.require_not_superseded(subject.paths, subject.state, options.owner)
         # No former unit is recorded: it is ours, or the other stack has recorded it.
         # Its version may differ: the rollout changes it, with the checks of any other change.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
@@ -211,5 +211,5 @@ def finish(run: Run) -> None:
         )
     if record:
         markers.note_adoption(run.paths, record.at(FINISHED))
-    succession.finish(run.paths, state)
+    stack_takeover.finish(run.paths, state)
     say(f"{name}: the adoption has finished")

@@ -11,14 +11,14 @@ from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1, uninstall
 from etcd_component.agent.member import (
-    attempt,
-    boot,
+    boot_drop_in,
     data_directory,
     drift,
+    failed_join,
     former_files,
-    pin,
-    succession,
+    stack_takeover,
     unit_names,
+    unit_pin,
 )
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
@@ -53,7 +53,7 @@ def run(run: Run[PreflightOptions]) -> None:
     preflight.conclude(subject, findings)
     if found:
         adoption.begin(subject, found)
-    elif subject.state.was_adopted or pin.installed(subject.paths):
+    elif subject.state.was_adopted or unit_pin.installed(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
     # An instance of another cluster may be running it, so it is replaced atomically.
@@ -80,13 +80,13 @@ def run(run: Run[PreflightOptions]) -> None:
         options.terms,
     )
     if subject.succeeds or (options.adopt and subject.state.is_taken_over):
-        succession.take_over(subject.paths, subject.state, claimed, options)
+        stack_takeover.take_over(subject.paths, subject.state, claimed, options)
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
     # Here, because this step runs whenever the program changes.
     fence.install(subject.paths)
-    if files.is_ours(subject.paths.unit_file) or pin.is_pinned(subject.paths):
-        boot.ensure(subject.paths)
+    if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
+        boot_drop_in.ensure(subject.paths)
     say(f"{options.name}: this machine is claimed")
 
 
@@ -107,7 +107,7 @@ def _clear_attempt(subject: Subject) -> None:
     """Clean up a failed attempt of the same instance with another port or data directory."""
     doing("cleaning up a failed attempt")
     tried = Instance.load(subject.paths)
-    attempt.discard(tried)
+    failed_join.discard(tried)
     if tried.data != subject.data and data_directory.is_unused(tried.real):
         data_directory.remove(tried.real, subject.paths.made_parent)
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import boot, data_directory, pin, space, unit_names
+from etcd_component.agent.member import boot_drop_in, data_directory, space, unit_names, unit_pin
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
@@ -73,10 +73,10 @@ def run(run: Run[VersionOptions]) -> None:
         if record.awaits_switch:
             say(f"{instance.name}: configuration and unit are ready; {record.unit} is unchanged")
             return
-        pin.ensure(paths, record.unit)
+        unit_pin.ensure(paths, record.unit)
     data_directory.prepare(instance)
     _write_unit(paths, desired[paths.unit])
-    boot.ensure(paths)
+    boot_drop_in.ensure(paths)
     note_as_put(paths, "config", (paths.settings, paths.unit_file))
     etcdctl.install()
     say(f"{instance.name}: configuration and unit are in place")
@@ -139,7 +139,7 @@ def _write_unit(paths: Paths, text: str) -> None:
     unit_names.keep_mask(paths)
     if not paths.unit_file.exists():
         files.atomic_write(paths.unit_file, text)
-        boot.write(paths)
+        boot_drop_in.write(paths)
         systemd.load_new(paths.unit_file)
     elif files.read_text(paths.unit_file) != text:
         files.atomic_write(paths.unit_file, text)

@@ -19,7 +19,7 @@ from etcd_component.agent.decide import conflicts, guard
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
 from etcd_component.agent.install import final_snapshot, hand_back
-from etcd_component.agent.member import succession
+from etcd_component.agent.member import stack_takeover
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import GuardOptions
@@ -45,7 +45,7 @@ def run(run: Run[GuardOptions]) -> None:
         return
     state = node_state.read(paths)
     if state.is_taken_over:
-        succession.give_back(paths, state)
+        stack_takeover.give_back(paths, state)
         return
     keeps_data = hand_back.if_unfinished(run, state)
     # No member has stopped yet, so a refusal leaves the cluster running.

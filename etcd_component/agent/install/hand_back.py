@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import former_files, former_unit, readiness, software, space
 from etcd_component.agent.member.gate import await_others
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance

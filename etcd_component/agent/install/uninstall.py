@@ -15,15 +15,15 @@ from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back, package, timer_users
 from etcd_component.agent.member import (
-    boot,
+    boot_drop_in,
     data_directory,
     former_files,
     own_files,
-    pin,
     relay,
     shutdown,
-    succession,
+    stack_takeover,
     unit_names,
+    unit_pin,
     user_namespaces,
 )
 from etcd_component.agent.pki import pigsty_paths
@@ -88,7 +88,7 @@ def run(run: Run[UninstallOptions]) -> None:
     """Uninstall an instance. It can be run again after an interruption."""
     state = node_state.read(run.paths)
     if run.options.owner and state.is_taken_over:
-        succession.give_back(run.paths, state)
+        stack_takeover.give_back(run.paths, state)
     elif hand_back.if_unfinished(run, state):
         _uninstall_handed_back(run, node_state.read(run.paths))
     else:
@@ -149,16 +149,16 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     if removal.is_known:
         doing("stopping etcd")
         if not unit_names.other_etcd():
-            pin.disable_blocked(paths)
+            unit_pin.disable_blocked(paths)
         if removal.database and final_snapshot.is_lost(removal.database):
             with final_snapshot.held_open(removal.database) as source:
                 _remove_unit(removal)
                 removal.keep(final_snapshot.take(paths, removal.name, source))
         else:
             _remove_unit(removal)
-        boot.remove(paths)
+        boot_drop_in.remove(paths)
         unit_names.restore_mask(paths)
-        pin.uninstall(paths)
+        unit_pin.uninstall(paths)
         fence.uninstall(paths)
         remove_services(paths)
     doing("removing files")
@@ -225,7 +225,9 @@ def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
 def _remove_unit(removal: _Removal) -> None:
     paths = removal.paths
     # With the drop-in, a unit file that another tool has replaced still runs this member.
-    if not (files.is_ours(paths.unit_file) or (pin.is_pinned(paths) and paths.unit_file.exists())):
+    if not (
+        files.is_ours(paths.unit_file) or (unit_pin.is_pinned(paths) and paths.unit_file.exists())
+    ):
         return
     if unit_names.hides_running_etcd(paths):
         unit_names.uncover(paths)

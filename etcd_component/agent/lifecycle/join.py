@@ -15,8 +15,8 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
-from etcd_component.agent.member import attempt, data_owner, next_start, split_brain
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member import data_owner, failed_join, next_start, split_brain
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -103,15 +103,15 @@ def _decide(
         elif decision is Step.TRY_DATA:
             seen = replace(seen, verdict=rejoin.examine(run, instance, state, session))
         elif decision is Step.ASK_FOUNDERS:
-            objection = attempt.objection(
+            objection = failed_join.objection(
                 instance, state, session.client, founders=run.options.founders
             )
             seen = replace(seen, objection=objection)
         elif decision is Step.DISCARD_ATTEMPT:
-            attempt.discard(instance)
+            failed_join.discard(instance)
             seen = _observe(run, instance)
         elif decision is Step.DISCARD_BLANK:
-            attempt.discard_blank(instance)
+            failed_join.discard_blank(instance)
             seen = _observe(run, instance)
         elif isinstance(decision, joining.SetAside):
             rejoin.set_data_aside(run, instance, state, session, decision.cause)

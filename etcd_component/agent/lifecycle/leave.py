@@ -12,7 +12,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown, split_brain
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, systemd

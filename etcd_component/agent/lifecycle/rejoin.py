@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.agent.member.turn import Turn
+    from etcd_component.agent.member.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions

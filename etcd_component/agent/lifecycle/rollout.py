@@ -15,7 +15,7 @@ from etcd_component.agent.etcd.survey import await_survey
 from etcd_component.agent.member import drift, readiness, software, space, split_brain, start
 from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

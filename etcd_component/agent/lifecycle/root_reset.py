@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.adopt import installed
 from etcd_component.agent.member import next_start, private_start, readiness
 from etcd_component.agent.member.gate import await_others, await_reconnection
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, PermissionDenied, WrongPassword
@@ -29,7 +29,7 @@ _AGAIN = "Run `pulumi up` again"
 def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
     """Make etcd accept the password on standard input, at a running voter. Raises Refusal."""
     root = session.credentials.desired
-    # After an interrupted reset, the member may still be on its way back.
+    # After an interrupted reset, the member may still be starting.
     readiness.start_member(run, instance, session.client, run.waits.start)
     if _token(instance, session, root) is not None:
         return

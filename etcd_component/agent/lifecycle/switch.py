@@ -13,7 +13,7 @@ from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_others, await_reconnection, pass_gate
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import snapshot

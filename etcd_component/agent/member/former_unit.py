@@ -18,12 +18,12 @@ from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
-    boot,
+    boot_drop_in,
     config_file,
     data_directory,
     former_files,
-    pin,
     shutdown,
+    unit_pin,
 )
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import markers, node_state
@@ -63,9 +63,9 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     config_file.write_joined(instance, state)
     config_file.compose(paths)
     wal.note_identity(paths, state, instance.data)
-    pin.write(paths, record.unit)
+    unit_pin.write(paths, record.unit)
     files.atomic_write(paths.unit_file, files.read_text(paths.staged_unit))
-    boot.write(paths)
+    boot_drop_in.write(paths)
     note_as_put(paths, "config", (paths.settings, paths.unit_file))
     systemd.require("daemon-reload")
     systemd.enable(paths.unit)
@@ -87,7 +87,7 @@ def start_ours(instance: Instance, record: Adoption) -> None:
         _stop(record.unit, instance)
         data_directory.prepare(instance)
         systemd.restart_without_waiting(paths.unit)
-    pin.disable_blocked(paths)
+    unit_pin.disable_blocked(paths)
 
 
 def put_back(instance: Instance, record: Adoption) -> None:
@@ -150,8 +150,8 @@ def _restore_unit(paths: Paths, record: Adoption) -> None:
     # The former unit file is elsewhere: it has another name, or it belongs to a package.
     if files.is_ours(paths.unit_file):
         files.remove(paths.unit_file)
-    boot.remove(paths)
-    pin.remove(paths)
+    boot_drop_in.remove(paths)
+    unit_pin.remove(paths)
     systemd.require("daemon-reload")
     if not is_renamed and record.was_enabled:
         # The link that starts it at boot may lead to the file that was just deleted.

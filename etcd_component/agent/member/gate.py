@@ -10,7 +10,14 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import activity, next_start, space, split_brain, start, way_back
+from etcd_component.agent.member import (
+    defrag_wait,
+    next_start,
+    reconnect_check,
+    space,
+    split_brain,
+    start,
+)
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
@@ -38,7 +45,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.agent.member.turn import Turn
+    from etcd_component.agent.member.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
@@ -68,7 +75,7 @@ def pass_gate(
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
-        view = turn.look(partial(_view_with_way_back, instance, session), _is_open)
+        view = turn.look(partial(_view_with_reconnect_check, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
@@ -82,7 +89,7 @@ def pass_gate(
             refuse(f"{instance.name} is not restarted: " + decision.reason)
         reason = decision.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
-        if activity.await_defragmentation(session.client, view.listed, run.waits.busy):
+        if defrag_wait.await_defragmentation(session.client, view.listed, run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     message = Text(
         "{name} is not restarted because the cluster could lose its quorum: {reason}",
@@ -102,7 +109,7 @@ def pass_gate(
     raise Symptom(message, decision.ruling.named(fix), scope=scope)
 
 
-def _view_with_way_back(instance: Instance, session: Session) -> View:
+def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
     """Raises Refusal if the members allow the restart, but the network does not.
 
     It does so in a split brain too, which waiting does not end.
@@ -113,7 +120,7 @@ def _view_with_way_back(instance: Instance, session: Session) -> View:
     if _is_open(view):
         others = [each for each in view.others or () if each.is_voter]
         healthy = [each.listed for each in others if each.listed and not each.error]
-        way_back.require(instance, healthy, len(others) + 1, is_cure=view.raises_quota)
+        reconnect_check.require(instance, healthy, len(others) + 1, is_cure=view.raises_quota)
     return view
 
 
@@ -142,7 +149,7 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         others = [each for each in listed if each.is_voter and not each.is_at(instance.peer_urls)]
         ready = for_each(lambda other: other.started and client.is_ready(other.client_url), others)
         if all(ready):
-            way_back.require(instance, others, len(others) + 1)
+            reconnect_check.require(instance, others, len(others) + 1)
         return [other.label for other, is_ready in zip(others, ready) if not is_ready]
 
     turn.take()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.waits import attempts

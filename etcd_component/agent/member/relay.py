@@ -45,7 +45,7 @@ _SECONDS = 1.0
 
 
 def drop_in(paths: Paths) -> Path:
-    """The drop-in, which outlasts a boot. Its name comes after that of `pin`."""
+    """The drop-in, which outlasts a boot. Its name comes after that of `unit_pin`."""
     return drop_ins.path(paths.unit_file.parent, paths.unit, "zzz-etcd-node-relay")
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Command, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.unit_names import LoadedUnit, Use, command_that_frees, conflict
-from etcd_component.agent.member import boot, pin
+from etcd_component.agent.member import boot_drop_in, unit_pin
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
@@ -69,7 +69,9 @@ def other_etcd() -> LoadedUnit | None:
     """The unit `etcd.service`, if somebody else runs it or has it enabled."""
     unit = observe_etcd(PACKAGES_UNIT)
     # A drop-in of ours makes it start a member, or nothing at all.
-    is_pinned = any(pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters())
+    is_pinned = any(
+        unit_pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
+    )
     return unit if unit.use is Use.TAKEN and (unit.runs or not is_pinned) else None
 
 
@@ -92,7 +94,11 @@ def package_conflict() -> Finding | None:
 def member_conflict(own: Paths, *, may_hide_dormant: bool) -> Finding | None:
     """The finding if the unit of a new member would replace another; None if it would not."""
     unit = observe_etcd(own.unit)
-    if pin.is_pinned(own) or unit.use is Use.NONE or (unit.use is Use.DORMANT and may_hide_dormant):
+    if (
+        unit_pin.is_pinned(own)
+        or unit.use is Use.NONE
+        or (unit.use is Use.DORMANT and may_hide_dormant)
+    ):
         return None
     rename = Text(
         "to keep it, give a new cluster another name ({etcd_cluster}) and other ports, or use"
@@ -154,7 +160,9 @@ def _kept_mask(own: Paths) -> Path:
 
 def hides_running_etcd(own: Paths) -> bool:
     """Whether releases up to 0.3 have put the member's unit over that of an etcd that runs on."""
-    return files.is_ours(own.unit_file) and not pin.is_pinned(own) and observe_etcd(own.unit).runs
+    return (
+        files.is_ours(own.unit_file) and not unit_pin.is_pinned(own) and observe_etcd(own.unit).runs
+    )
 
 
 def hides_enabled_unit(own: Paths) -> bool:
@@ -162,7 +170,7 @@ def hides_enabled_unit(own: Paths) -> bool:
 
     The unit of an adopted member does not count: without its data it would form a new cluster.
     """
-    if pin.is_pinned(own):
+    if unit_pin.is_pinned(own):
         return False
     targets = (link.resolve() for link in _boot_links(own))
     return any(target.is_file() and target != own.unit_file.resolve() for target in targets)
@@ -183,7 +191,7 @@ def uncover(own: Paths) -> None:
     ours = own.unit_file.resolve()
     files.remove(*(link for link in _boot_links(own) if link.resolve() == ours))
     files.remove(own.unit_file)
-    boot.remove(own)
+    boot_drop_in.remove(own)
     systemd.require("daemon-reload")
 
 

@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import api
 from etcd_component.agent.etcd import session
-from etcd_component.agent.member import former_files, pin, unit_names
+from etcd_component.agent.member import former_files, unit_names, unit_pin
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io import files
@@ -47,7 +47,7 @@ def run(run: Run[PigstyOptions]) -> None:
     if not is_provided(paths):
         _refuse_taken(paths, state)
     if unit := unit_of_playbook(paths):
-        pin.ensure(paths, unit)
+        unit_pin.ensure(paths, unit)
     provide(paths)
     names = [*NAMES]
     if run.options.with_password and (file := api.PIGSTY_PASSWORD).is_file():

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.member import attempt, own_files, readiness
+from etcd_component.agent.member import failed_join, own_files, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
 from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
@@ -95,7 +95,7 @@ def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> 
     if (
         instance
         and not is_same
-        and not attempt.objection(instance, state, Client(paths.pki), Client(new))
+        and not failed_join.objection(instance, state, Client(paths.pki), Client(new))
     ):
         return True
     has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths, state)

@@ -10,7 +10,7 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
-from etcd_component.agent.member import boot, pin, relay, user_namespaces
+from etcd_component.agent.member import boot_drop_in, relay, unit_pin, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
@@ -59,8 +59,8 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
     """No drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
-        own = (module.drop_in(subject.paths) for module in (boot, relay, user_namespaces))
-        if path in {pin.file_of(subject.paths, unit), *own}:
+        own = (module.drop_in(subject.paths) for module in (boot_drop_in, relay, user_namespaces))
+        if path in {unit_pin.file_of(subject.paths, unit), *own}:
             continue
         keys = settings(files.read_text(path))
         decisive = [key for key in keys if _DECISIVE.fullmatch(key)]
@@ -75,7 +75,7 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
 
 def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:
     """Those of the unit's drop-ins that are neither etcd-node's permanent ones nor the system's."""
-    own = {*pin.installed(paths), boot.drop_in(paths), user_namespaces.drop_in(paths)}
+    own = {*unit_pin.installed(paths), boot_drop_in.drop_in(paths), user_namespaces.drop_in(paths)}
     return tuple(file for file in loaded if Path(file) not in own and not is_system_default(file))
 
 

@@ -11,7 +11,7 @@ from etcd_component.agent.decide import claiming
 from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
-from etcd_component.agent.member import attempt
+from etcd_component.agent.member import failed_join
 from etcd_component.agent.probes import data_disk
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -136,7 +136,7 @@ def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bo
 def _was_only_tried(paths: Paths, state: NodeState) -> bool:
     """Whether the instance is a failed attempt that no cluster depends on."""
     instance = Instance.find(paths)
-    return instance is not None and not attempt.objection(instance, state, Client(paths.pki))
+    return instance is not None and not failed_join.objection(instance, state, Client(paths.pki))
 
 
 def former_instance(paths: Paths, state: NodeState, peers: str) -> Use:

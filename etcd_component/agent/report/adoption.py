@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import former_files, pin, software
+from etcd_component.agent.member import former_files, software, unit_pin
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.system import service_account
 from etcd_component.shared.io import files
@@ -26,14 +26,18 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
         pigsty_paths.unit_of_playbook(paths) if pigsty_paths.is_provided(paths) else "",
     } - {""}
     for unit in sorted(units):
-        if not pin.is_intact(paths, unit):
+        if not unit_pin.is_intact(paths, unit):
             yield (
-                f"{pin.file_of(paths, unit)} is missing or modified, so another tool could start"
-                " another etcd on the data"
+                f"{unit_pin.file_of(paths, unit)} is missing or modified, so another tool"
+                " could start another etcd on the data"
             )
-    if pin.is_pinned(paths) and paths.unit_file.exists() and not files.is_ours(paths.unit_file):
+    if (
+        unit_pin.is_pinned(paths)
+        and paths.unit_file.exists()
+        and not files.is_ours(paths.unit_file)
+    ):
         yield f"another tool has replaced {paths.unit_file}; a drop-in still starts this member"
-    if (units or pin.installed(paths)) and former_files.is_etc_open():
+    if (units or unit_pin.installed(paths)) and former_files.is_etc_open():
         user, _, mode = former_files.owner_of(CONFIGURATIONS)
         yield (
             f"another tool has made {CONFIGURATIONS} writable for others than root (owner"

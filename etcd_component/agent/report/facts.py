@@ -19,7 +19,7 @@ from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.member import (
-    boot,
+    boot_drop_in,
     config_file,
     data_directory,
     divergence,
@@ -165,7 +165,7 @@ def _parts(target: Target, state: NodeState) -> _Parts:
         "members": lambda: _members(target),
         "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
         "files": lambda: {
-            "has_boot_drop_in": boot.is_intact(paths),
+            "has_boot_drop_in": boot_drop_in.is_intact(paths),
             "runs_the_files": start.is_up_to_date(paths, state),
             "is_composed": config_file.is_composed(paths, state),
             "outdated_pigsty_paths": pigsty_paths.outdated(paths),

@@ -22,7 +22,7 @@ from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member import config_file, private_start, software, start
-from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.frame import Run

@@ -20,7 +20,7 @@ EXEMPT = {
         monitor. report.exporter. backup.trial. system.timers. install.package.
     """,
     "the member is down, or takes no part in the quorum": """
-        member.start. member.readiness.start member.readiness.break_off member.attempt.
+        member.start. member.readiness.start member.readiness.break_off member.failed_join.
         member.divergence.look_before_rejoin lifecycle.rejoin.set_data_aside lifecycle.add_member.
         lifecycle.remove_member.run lifecycle.leave._stop install.claim_machine._clear_former
         pki.tls.run

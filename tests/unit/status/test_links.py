@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component import render
 from etcd_component.resources import review
-from etcd_component.shared.diagnosis import links, way_back
+from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
@@ -154,12 +154,12 @@ def test_preview_predicts_the_refused_restart(observation, predict):
 )
 def test_restart_needs_all_links_and_a_cure_a_quorum(outcomes, is_cure, restarts):
     found = [link(seq, outcome=each) for seq, each in enumerate(outcomes, 2)]
-    assert (not way_back.objection("etcd-1", found, 3, is_cure=is_cure)) is restarts
+    assert (not reconnect.objection("etcd-1", found, 3, is_cure=is_cure)) is restarts
 
 
 def test_large_packets_to_a_port_without_a_listener_stop_no_restart():
     found = [link(2), link(3, outcome=links.REFUSED, loses_large_packets=True)]
-    assert not way_back.objection("etcd-1", found, 3, is_cure=False)
+    assert not reconnect.objection("etcd-1", found, 3, is_cure=False)
 
 
 @pytest.mark.parametrize(("done", "is_refused"), [((1,), True), ((1, 2), False)])

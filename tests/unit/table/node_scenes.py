@@ -12,7 +12,7 @@ from etcd_component.agent.preflight.machine import clock
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.adoption.adoption import obstacles
 from etcd_component.shared.adoption.adoption_record import Adoption
-from etcd_component.shared.diagnosis import links, way_back
+from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members import gate, version
 from etcd_component.shared.operations.operations import Operation as Op
@@ -56,7 +56,7 @@ def stop_at_the_gate(cell, _):
 @ON_NODES.of([Trouble.PEER_PORT_CLOSED], Op.RESTART)
 def restart_behind_a_firewall(*_):
     link = links.Link("etcd-2", "10.0.0.2", 2380, links.REJECTED)
-    return way_back.objection("etcd-1", [link], 2, is_cure=False)
+    return reconnect.objection("etcd-1", [link], 2, is_cure=False)
 
 
 @ON_NODES.of([Trouble.WRONG_CLOCK], Op.CLAIM)

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.member import boot, data_directory
+from etcd_component.agent.member import boot_drop_in, data_directory
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
@@ -336,10 +336,10 @@ def test_claim_at_the_same_address_begins_no_move(joined, etcd):
 
 def test_claim_changes_the_boot_order_only_of_our_unit(system):
     system.run(claim(system))
-    assert not boot.drop_in(system.paths).exists()
+    assert not boot_drop_in.drop_in(system.paths).exists()
     system.write(system.paths.unit_file, OUR_UNIT)
     system.run(claim(system))
-    assert boot.is_intact(system.paths)
+    assert boot_drop_in.is_intact(system.paths)
 
 
 def test_attempt_that_has_lost_its_settings_can_be_corrected(joined, etcd):

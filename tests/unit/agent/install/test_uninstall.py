@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
-from etcd_component.agent.member import data_directory, pin, unit_names
+from etcd_component.agent.member import data_directory, unit_names, unit_pin
 from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import mounts
@@ -230,7 +230,7 @@ def test_former_files_stay_on_a_machine_without_an_instance(system):
 
 
 def test_drop_in_without_a_unit_file_stops_nothing(joined, etcd):
-    pin.write(joined.paths, UNIT)
+    unit_pin.write(joined.paths, UNIT)
     joined.paths.unit_file.unlink()
     joined.run("uninstall --owner ours")
     assert etcd.changes == []
@@ -248,7 +248,7 @@ def test_user_stays_for_an_etcd_that_was_installed_later(joined, etcd):
 def test_pinned_unit_that_runs_another_etcd_stays_enabled(joined, etcd):
     events = Paths("events")
     joined.write(events.claim, "name=events-1\n")
-    pin.write(events, UNIT)
+    unit_pin.write(events, UNIT)
     joined.write(joined.paths.unit_file, THEIR_UNIT)
     joined.machine.command = ["/usr/bin/etcd"]
     joined.run("uninstall --cluster events --name events-1 --yes")

@@ -8,12 +8,12 @@ import pytest
 
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import (
-    attempt,
     config_file,
     data_owner,
+    failed_join,
     former_files,
     former_unit,
-    pin,
+    unit_pin,
 )
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -58,9 +58,9 @@ def test_an_unreadable_record_does_not_count_as_finished(machine, text):
 def test_the_data_of_an_adopted_member_is_never_discarded_as_a_failed_attempt(machine):
     machine.configure()
     instance = Instance.load(machine.paths)
-    assert attempt.objection(instance, node_state.read(instance.paths)) == ""
+    assert failed_join.objection(instance, node_state.read(instance.paths)) == ""
     markers.note_adoption(machine.paths, Adoption("ab"))
-    assert attempt.objection(instance, node_state.read(instance.paths)) != ""
+    assert failed_join.objection(instance, node_state.read(instance.paths)) != ""
 
 
 def test_the_former_unit_is_not_started_without_data(machine):
@@ -71,7 +71,7 @@ def test_the_former_unit_is_not_started_without_data(machine):
 
 
 def test_the_drop_in_sets_only_what_our_unit_has():
-    lines = pin.text_of(Paths("etcd"), "etcd.service").splitlines()[1:]
+    lines = unit_pin.text_of(Paths("etcd"), "etcd.service").splitlines()[1:]
     unit = (GOLDEN / "etcd.service").read_text().splitlines()
     assert [line for line in lines if line not in unit] == ["ExecStartPre=", "ExecStart="]
 
@@ -131,16 +131,16 @@ def test_a_machine_without_etc_has_nothing_to_close(system):
 
 
 def test_systemd_is_reloaded_only_for_a_drop_in_that_existed(machine):
-    pin.write(machine.paths, "etcd.service")
+    unit_pin.write(machine.paths, "etcd.service")
     for _ in range(2):
-        pin.uninstall(machine.paths)
+        unit_pin.uninstall(machine.paths)
     assert machine.systemctl_calls == [("daemon-reload",)]
 
 
 def test_the_data_of_a_member_that_has_left_is_no_failed_attempt(machine):
     machine.configure()
     markers.note_left(machine.paths, [])
-    assert "has joined" in attempt.objection(
+    assert "has joined" in failed_join.objection(
         Instance.load(machine.paths), node_state.read(machine.paths)
     )
 

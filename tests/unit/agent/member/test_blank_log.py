@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.member import attempt
+from etcd_component.agent.member import failed_join
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -59,6 +59,6 @@ def test_log_is_discarded_only_if_it_is_blank_once_etcd_has_stopped(
     write_log(instance.data, BLANK)
     wal.note_identity(machine.paths, node_state.read(machine.paths), instance.data)
     monkeypatch.setattr(systemd, "stop", lambda _: write_log(instance.data, at_stop))
-    attempt.discard_blank(instance)
+    failed_join.discard_blank(instance)
     assert instance.holds_member is stays
     assert machine.paths.identity.exists() is stays

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
-from etcd_component.agent.member import boot, pin, user_namespaces
+from etcd_component.agent.member import boot_drop_in, unit_pin, user_namespaces
 from etcd_component.agent.report import describe, status
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.etcd_api.members import Member
@@ -126,7 +126,7 @@ def unit(active: str = "active", **changes: Any) -> UnitState:
             "etcd.service is inactive (dead); does not start at boot",
         ),
         (
-            unit(restarts=3, drop_ins=("/a", str(boot.drop_in(Paths("etcd"))), "/b")),
+            unit(restarts=3, drop_ins=("/a", str(boot_drop_in.drop_in(Paths("etcd"))), "/b")),
             (
                 "etcd.service is active (running) since today, restarted 3 times by systemd;"
                 " changed by /a, /b"
@@ -140,9 +140,9 @@ def test_unit_line_shows_state_restarts_and_drop_ins(state: UnitState, expected:
 
 def test_unit_line_does_not_list_the_agents_own_drop_ins(machine) -> None:
     paths = machine.paths
-    pinned = pin.file_of(paths, paths.unit)
-    machine.write(pinned, pin.text_of(paths, paths.unit))
-    own = map(str, (pinned, boot.drop_in(paths), user_namespaces.drop_in(paths)))
+    pinned = unit_pin.file_of(paths, paths.unit)
+    machine.write(pinned, unit_pin.text_of(paths, paths.unit))
+    own = map(str, (pinned, boot_drop_in.drop_in(paths), user_namespaces.drop_in(paths)))
     state = UnitState("active", "running", 0, True, 1, False, (*own, "/a"), "", False)
     assert describe.unit(paths, state).partition("; changed by ")[2] == "/a"
 

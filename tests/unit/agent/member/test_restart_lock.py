@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.decide.turn import EXPIRY, VALIDITY
-from etcd_component.agent.member import turn
-from etcd_component.agent.member.turn import Occupied, Turn
+from etcd_component.agent.member import restart_lock
+from etcd_component.agent.member.restart_lock import Occupied, Turn
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import instance, member
@@ -50,8 +50,8 @@ def runs(machine, monkeypatch):
     now, counters = [0.0], {url: Counter() for url in URLS}
     monkeypatch.setattr(time, "monotonic", lambda: now[-1])
     monkeypatch.setattr(time, "sleep", lambda seconds: now.append(now[-1] + seconds))
-    monkeypatch.setattr(turn, "Client", lambda _: Link(counters))
-    monkeypatch.setattr(turn, "for_each", lambda function, items: [*map(function, items)])
+    monkeypatch.setattr(restart_lock, "Client", lambda _: Link(counters))
+    monkeypatch.setattr(restart_lock, "for_each", lambda function, items: [*map(function, items)])
     monkeypatch.setattr(Turn, "_keep", lambda _: None)
     return [Turn(replace(instance(), name=each.name), 0) for each in MEMBERS]
 

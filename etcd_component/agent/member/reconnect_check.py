@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.probes import network
-from etcd_component.shared.diagnosis.way_back import objection
+from etcd_component.shared.diagnosis.reconnect import objection
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.peer import Peer
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.member import data_owner, start, succession
+from etcd_component.agent.member import data_owner, stack_takeover, start
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.options import NodeOptions
@@ -48,7 +48,7 @@ def owners(machine):
 
 @pytest.mark.parametrize("declared", [0, 2, 3, 5])
 def test_only_a_number_above_that_of_the_adoption_rejoins_or_repairs(machine, paths, declared):
-    succession.take_over(
+    stack_takeover.take_over(
         paths, node_state.read(paths), claim(NEW), NodeOptions(rejoin=declared, repair=declared)
     )
     assert owners(machine) == (NEW, NEW)
@@ -63,10 +63,10 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
     for name in ("member.before-restore-1-20260101-1", "member.before-restore-12-20260202-1"):
         machine.write(data / name / "db", name)
     machine.write(data / "restore-4/member/db", "prepared")
-    succession.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
+    stack_takeover.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
     assert node_state.read(paths).is_past_restore(3)
 
-    succession.finish(paths, node_state.read(paths))
+    stack_takeover.finish(paths, node_state.read(paths))
 
     assert not node_state.read(paths).is_past_restore(1)
     assert not {"fenced", "restore-request"} & contents(paths).keys()
@@ -75,8 +75,8 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
         "member.before-restore-0-20260202-1",
     ]
     markers.note_restore_done(paths, 1)
-    succession.finish(paths, node_state.read(paths))
-    succession.give_back(paths, node_state.read(paths))
+    stack_takeover.finish(paths, node_state.read(paths))
+    stack_takeover.give_back(paths, node_state.read(paths))
     assert node_state.read(paths).is_past_restore(1)
     assert owners(machine) == (NEW, NEW)
 
@@ -85,28 +85,28 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
 def test_an_unfinished_adoption_is_undone(machine, paths, stacks):
     before = contents(paths)
     for owner in stacks:
-        succession.take_over(paths, node_state.read(paths), claim(owner), NodeOptions(repair=1))
-    succession.give_back(paths, node_state.read(paths))
+        stack_takeover.take_over(paths, node_state.read(paths), claim(owner), NodeOptions(repair=1))
+    stack_takeover.give_back(paths, node_state.read(paths))
     after = contents(paths)
     del after["superseded"]
     assert after == before
     assert owners(machine) == (LOST, LOST)
-    succession.require_not_superseded(paths, node_state.read(paths), LOST)
+    stack_takeover.require_not_superseded(paths, node_state.read(paths), LOST)
 
 
 def test_no_former_stack_takes_the_member_back(paths):
     for owner in (NEW, NEWER):
-        succession.require_not_superseded(paths, node_state.read(paths), owner)
-        succession.take_over(paths, node_state.read(paths), claim(owner), NodeOptions())
-        succession.finish(paths, node_state.read(paths))
+        stack_takeover.require_not_superseded(paths, node_state.read(paths), owner)
+        stack_takeover.take_over(paths, node_state.read(paths), claim(owner), NodeOptions())
+        stack_takeover.finish(paths, node_state.read(paths))
     for former in (LOST, NEW):
         with pytest.raises(Refusal, match="another stack has adopted cluster etcd from this one"):
-            succession.require_not_superseded(paths, node_state.read(paths), former)
+            stack_takeover.require_not_superseded(paths, node_state.read(paths), former)
 
 
 def test_a_member_is_not_given_back_with_a_damaged_record(machine, paths):
-    succession.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
+    stack_takeover.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
     paths.former_stack.write_text("{")
     with pytest.raises(Refusal, match="so the member stays with this stack"):
-        succession.give_back(paths, node_state.read(paths))
+        stack_takeover.give_back(paths, node_state.read(paths))
     assert owners(machine) == (NEW, NEW)
