@@ -13,9 +13,10 @@ from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.defrag.waiting import FIX, Postponed
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.member import defrag_wait, space, start
+from etcd_component.agent.member import space, start
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
@@ -169,7 +170,7 @@ def _update(job: Job) -> decide.Update:
         if not seen.error:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):
-                ages.append(abs(defrag_wait.clock_of(job.client, member) - seen.started))
+                ages.append(abs(observe.clock_of(job.client, member) - seen.started))
     started_with = node_state.started_with(paths).rstrip()
     return decide.Update(
         files_age=abs(time.time() - paths.etc.stat().st_mtime),

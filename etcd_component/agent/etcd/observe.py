@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import calendar
 import json
 from dataclasses import replace
+from email.utils import parsedate
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import SHORT
-from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, TokenInvalid
+from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, TokenInvalid, UnexpectedAnswer
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 
@@ -100,3 +102,11 @@ def quota(client: Client, member: Member) -> int:
     if not member.started:
         return 0
     return int(client.metric(member.client_url, "etcd_server_quota_backend_bytes") or 0)
+
+
+def clock_of(client: Client, member: Member) -> int:
+    """A member's clock, in whole seconds since 1970. Raises ApiError."""
+    _, date = client.connection(member.client_url).get_with_header("/version", "Date", SHORT)
+    if (parsed := parsedate(date)) is None:
+        raise UnexpectedAnswer("an answer without a date")
+    return calendar.timegm(parsed)

@@ -10,7 +10,8 @@ import pytest
 
 from etcd_component.agent.etcd import survey
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.member import defrag_wait, gate
+from etcd_component.agent.etcd.observe import clock_of
+from etcd_component.agent.member import gate
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
@@ -331,4 +332,4 @@ def test_versions_of_other_voters_are_queried() -> None:
 def test_clock_is_unknown_from_an_answer_without_a_date(etcd, monkeypatch):
     monkeypatch.setattr(Connection, "get_with_header", lambda *_: ({}, ""))
     with pytest.raises(UnexpectedAnswer, match="without a date"):
-        defrag_wait.clock_of(Client(etcd.paths.pki), member(2))
+        clock_of(Client(etcd.paths.pki), member(2))
