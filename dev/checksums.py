@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from etcd_component.cli.checksums import read
+from etcd_component.cli.commands.checksums import read
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import releases

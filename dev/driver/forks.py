@@ -33,7 +33,9 @@ def _serve(address: str) -> None:
     assert sys.modules["etcd_component"].Monitor
     assert sys.modules["pulumi_command.remote"].Command
     assert importlib.import_module("etcd_component.remote_agent.agent_file").sha256()
-    for command in pkgutil.iter_modules(["etcd_component/cli"], "etcd_component.cli."):
+    importlib.import_module("etcd_component.cli.main")
+    commands = importlib.import_module("etcd_component.cli.commands")
+    for command in pkgutil.iter_modules(commands.__path__, f"{commands.__name__}."):
         importlib.import_module(command.name)
     del sys.path[0]
     gc.freeze()

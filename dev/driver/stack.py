@@ -29,7 +29,7 @@ from dev.driver.run import SECONDS, CommandError, Outcome, Run
 from dev.driver.saved import SavedCluster
 from dev.driver.state import State
 from dev.lab import Lab
-from etcd_component.cli.etcdctl import variables_of
+from etcd_component.cli.commands.etcdctl import variables_of
 
 CHECKOUT = Path(__file__).parents[2]
 COMMITTED_SUBNET = "10.10.10."

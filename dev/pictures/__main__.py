@@ -23,8 +23,8 @@ from playwright.sync_api import Page, sync_playwright
 from dev.clients.gateway import Access
 from dev.clients.writer import Load, Writer
 from dev.lab import Lab
-from etcd_component.cli import dashboards
-from etcd_component.cli.outputs import of_stack
+from etcd_component.cli.commands import dashboards
+from etcd_component.cli.commands.outputs import of_stack
 
 WIDTH, HEIGHT = 1280, 2400
 """Of the window in pixels. Graphs are only loaded in the window, so it holds all of them."""

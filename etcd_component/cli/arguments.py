@@ -7,7 +7,7 @@ import textwrap
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
-from etcd_component.cli import installation, mistakes, project
+from etcd_component.cli import installation, project, suggestions
 
 PROGRAM: Final = "etcd-cluster"
 UNREADABLE: Final = 3
@@ -18,7 +18,7 @@ _SETTINGS = "--inventory --ssh-user --ssh-key"
 _ANSWERS: Final = "--backend --passphrase-file --host-key --files-only"
 _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 
-# By name: `module.function`, which gets the arguments by their names; arguments; purpose.
+# By name: `module.function` in `commands`, which gets the arguments by name; arguments; purpose.
 # fmt: off
 COMMANDS: Final = {
     "init": ("init.run",
@@ -34,17 +34,17 @@ COMMANDS: Final = {
         "check whether the nodes can run members; changes nothing"),
     "checksums": ("checksums.run", "version --from --proxy --typed",
         "print the lines that select a release of etcd, from its SHA256SUMS"),
-    "preview": ("update.preview", "stack --diff", "say what an update would do; changes nothing"),
-    "up": ("update.up", "stack --yes --skip-preview --diff",
+    "preview": ("up.preview", "stack --diff", "say what an update would do; changes nothing"),
+    "up": ("up.up", "stack --yes --skip-preview --diff",
         "run `pulumi up`, which creates or updates the clusters"),
     "status": ("status.run", "stack --json --no-ssh", "report the members' health, and drift"),
     "outputs": ("outputs.run", "stack --show-secrets",
         "print endpoints, certificates, passwords and the program's exports as JSON"),
     "etcdctl": ("etcdctl.run", "stack --cluster",
         "print shell variables with which etcdctl reaches a cluster as root"),
-    "client": ("client_bundle.run", "stack name directory --at --cluster",
+    "client": ("client.run", "stack name directory --at --cluster",
         "write a client's configuration, certificate and key, with mode 0600"),
-    "monitoring": ("monitoring_bundle.run", "stack directory --at --runbook-url",
+    "monitoring": ("monitoring.run", "stack directory --at --runbook-url",
         "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
     "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
     "backup": ("backups.take", f"stack --cluster {_SETTINGS}", "take a backup now"),
@@ -271,7 +271,7 @@ def parse(words: list[str]) -> dict[str, Any]:
     if name not in COMMANDS:
         parser = main_parser()
         parser.parse_known_args([name])
-        parser.refuse(*mistakes.of_command(words, COMMANDS))
+        parser.refuse(*suggestions.of_command(words, COMMANDS))
     passed_on = {}
     if "--" in rest and name in _PASS_ON:
         end = rest.index("--")
@@ -282,7 +282,7 @@ def parse(words: list[str]) -> dict[str, Any]:
         # In `monitoring prod --at X DIR`, argparse has taken `prod` for the directory.
         found, extra = parser.parse_known_intermixed_args(rest)
     if extra:
-        problem = mistakes.of_arguments(extra, COMMANDS[name][1].split())
+        problem = suggestions.of_arguments(extra, COMMANDS[name][1].split())
         parser.error(f"{problem} {_PASSED_ON}" if name in _PASS_ON else problem)
     if "directory" in found and found.stack is None and found.directory.name in rest:
         # `monitoring prod` must not write the keys of the selected stack into ./prod.

@@ -16,7 +16,7 @@ from etcd_component.model.errors import InvalidInventory, ReportedError
 def main() -> int:
     """Run the command of the command line; return the exit status."""
     if "_ARGCOMPLETE" in os.environ:
-        from etcd_component.cli import completion
+        from etcd_component.cli.commands import completion
 
         completion.answer()
     try:
@@ -33,7 +33,7 @@ def main() -> int:
             raise ReportedError("STACK is empty; name a stack")
         if arguments.get("stack", "") is None and not arguments.get("passphrase_file"):
             arguments["stack"] = selected_stack()
-        run = getattr(importlib.import_module(f"{__package__}.{module}"), function)
+        run = getattr(importlib.import_module(f"{__package__}.commands.{module}"), function)
         return run(**arguments) or 0
     except KeyboardInterrupt:
         return UNREADABLE

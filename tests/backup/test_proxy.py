@@ -9,7 +9,7 @@ import pytest
 from dev.authority import Authority
 from etcd_component.agent.system import download
 from etcd_component.agent.system.waits import Waits
-from etcd_component.cli import checksums
+from etcd_component.cli.commands import checksums
 from etcd_component.model import Instance
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.mirror import Address, DownloadFailed

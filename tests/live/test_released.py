@@ -8,7 +8,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
-from etcd_component.cli.outputs import of_state
+from etcd_component.cli.commands.outputs import of_state
 from etcd_component.state.values import revealed
 from tests.live.conftest import inventory
 from tests.live.data import back_up, keys

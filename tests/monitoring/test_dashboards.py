@@ -17,9 +17,9 @@ from urllib.request import urlopen
 import pytest
 import yaml
 
-from etcd_component.cli.vmui import Server
-from etcd_component.cli.vmui_files import vmui_files
-from etcd_component.cli.vmui_style import REPLACEMENTS
+from etcd_component.cli.commands.dashboards.download import vmui_files
+from etcd_component.cli.commands.dashboards.vmui import Server
+from etcd_component.cli.commands.dashboards.vmui_style import REPLACEMENTS
 from etcd_component.monitoring.dashboards import boards
 from etcd_component.monitoring.dashboards.shape import Board, Colour
 from etcd_component.monitoring.dashboards.vmui import COLOUR_LABEL, COLOURS, vmui

@@ -11,7 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
-from etcd_component.cli import dashboards
+from etcd_component.cli.commands import dashboards
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import COMMAND
 from etcd_component.ssh import Login

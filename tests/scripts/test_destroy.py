@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.cli import destroy
+from etcd_component.cli.commands import destroy
 from etcd_component.model.resource_types import COMMAND
 from etcd_component.observe import logins
 from etcd_component.state import editing

@@ -8,7 +8,7 @@ import re
 from dataclasses import replace
 from typing import Any
 
-from etcd_component.cli.client_bundle import run
+from etcd_component.cli.commands.client import run
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 from etcd_component.render.client_files import ClientBundle
 

@@ -20,7 +20,7 @@ from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.waits import Waits
-from etcd_component.cli import inspect
+from etcd_component.cli.commands import inspect
 from etcd_component.inventory import Configuration
 from etcd_component.resources.review import UpdateReview
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption

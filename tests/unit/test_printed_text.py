@@ -11,7 +11,8 @@ import pytest
 from etcd_component.advice.text import Text, in_argument_terms
 from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import process, systemd
-from etcd_component.cli import inspect_text, main, terminal
+from etcd_component.cli import main, terminal
+from etcd_component.cli.commands.inspect import inventory_text
 from etcd_component.model.errors import ReportedError
 from etcd_component.resources import display
 from etcd_component.shared.io import output
@@ -100,7 +101,7 @@ def test_an_error_of_the_command_line_quotes_a_banner_as_text(monkeypatch, capsy
     def fail(**_):
         raise ReportedError(failure_reason(Login("node", 22, "root"), 1, "", "".join(ESCAPED)))
 
-    monkeypatch.setattr("etcd_component.cli.status.run", fail)
+    monkeypatch.setattr("etcd_component.cli.commands.status.run", fail)
     monkeypatch.setattr("signal.signal", lambda *_: None)
     monkeypatch.setattr(sys, "argv", ["etcd-cluster", "status", "prod"])
     assert main.main() != 0
@@ -114,7 +115,7 @@ def test_a_file_name_is_one_word_of_an_advised_command(directory):
 
 
 def test_comments_of_a_proposed_inventory_are_text():
-    assert_is_text(inspect_text._commented(HOSTILE))
+    assert_is_text(inventory_text._commented(HOSTILE))
 
 
 @pytest.mark.parametrize("show", [display.info, display.progress, display.warn])
@@ -158,12 +159,21 @@ def test_nothing_prints_past_the_filter(having):
         "ssh/host_keys.py",
     }
     assert having(r"(?<!def )\bverbatim\(") == {
-        f"cli/{name}.py"
-        for name in ("checksums", "completion", "etcdctl", "help", "inspect", "outputs", "status")
+        f"cli/commands/{name}.py"
+        for name in (
+            "checksums",
+            "completion",
+            "etcdctl",
+            "help",
+            "inspect/__init__",
+            "outputs",
+            "status",
+        )
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
         "resources/display.py",
-        "cli/setup/files.py",  # The program that it writes passes on the refusal of display.py.
+        # The program that it writes passes on the refusal of display.py.
+        "cli/commands/init/files.py",
     }
 
 

@@ -12,7 +12,7 @@ from etcd_component.agent.member import own_files
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime import formats as node_formats
 from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
-from etcd_component.cli import migrate
+from etcd_component.cli.commands import migrate
 from etcd_component.model import EXTERNAL, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan import access, ca_rotation, migration

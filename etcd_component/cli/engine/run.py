@@ -10,7 +10,7 @@ from typing import Final
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.engine import process
 from etcd_component.cli.engine.report import Report
-from etcd_component.cli.setup import dialog, passphrase
+from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.pulumi_command_line import PulumiCommandLine

@@ -8,14 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.cli import atomic_write, monitoring_bundle
+from etcd_component.cli import atomic_write
+from etcd_component.cli.commands import monitoring
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
 from tests.unit.bundles import client_bundle, monitored, write_client_bundle
 
 WRITERS: dict[str, Callable[[Path], object]] = {
     "client": lambda directory: write_client_bundle("prod", "pg-main", directory),
-    "monitoring": lambda directory: monitoring_bundle.run("prod", directory, None, None),
+    "monitoring": lambda directory: monitoring.run("prod", directory, None, None),
 }
 
 
@@ -26,7 +27,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         "clients": {"etcd": {"pg-main": client_bundle().output}},
         "monitoring": {"etcd": bundle.output(monitored())},
     }
-    monkeypatch.setattr("etcd_component.cli.outputs.of_stack", lambda stack: outputs)
+    monkeypatch.setattr("etcd_component.cli.commands.outputs.of_stack", lambda stack: outputs)
     git(tmp_path, "init", "-q")
     (tmp_path / "README").write_text("")
     git(tmp_path, "add", "-A")

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.cli import relogin
+from etcd_component.cli.commands import relogin
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe import logins

@@ -2,7 +2,7 @@
 
 import yaml
 
-from etcd_component.cli import inspect
+from etcd_component.cli.commands import inspect
 from etcd_component.model import Node
 from etcd_component.model.login import Login
 from etcd_component.status.inspection import Inspection

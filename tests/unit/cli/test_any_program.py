@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import by_cluster
-from etcd_component.cli import destroy, outputs, update
+from etcd_component.cli.commands import destroy, outputs, up
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
@@ -208,7 +208,7 @@ def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(cap
 @pytest.mark.parametrize("has_monitor", [False, True])
 def test_up_passes_options_on_and_says_how_to_connect(state, capsys, monkeypatch, has_monitor):
     calls = []
-    monkeypatch.setattr(update, "pulumi", lambda *words, **_: calls.append(words) or 0)
+    monkeypatch.setattr(up, "pulumi", lambda *words, **_: calls.append(words) or 0)
     monkeypatch.setenv("PULUMI_STACK", "prod")
     monitor = {"type": "etcd-component:index:Monitor", "urn": "::monitor", "outputs": {"url": "u"}}
     state["deployment"]["resources"] += [monitor] * has_monitor

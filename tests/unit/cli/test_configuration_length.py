@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
-from etcd_component.cli import update
+from etcd_component.cli.commands import up
+from etcd_component.cli.commands.up import MAX_BYTES, length
 from etcd_component.cli.main import main
-from etcd_component.cli.update import MAX_BYTES, length
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -17,7 +17,7 @@ from etcd_component.state import backend
 @pytest.fixture(autouse=True)
 def preview(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["etcd-cluster", "preview", "prod"])
-    for module, name in ((update, "recover"), (update, "pulumi"), (backend, "export_state")):
+    for module, name in ((up, "recover"), (up, "pulumi"), (backend, "export_state")):
         monkeypatch.setattr(module, name, lambda *_, **__: 0)
 
 

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.cli import backups, progress, terminal
+from etcd_component.cli import progress, terminal
+from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import Ending
 from etcd_component.cli.engine.report import Report

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.cli import mistakes
+from etcd_component.cli import suggestions
 from etcd_component.cli.arguments import parse
 from etcd_component.cli.main import main
 from etcd_component.manual import topics
@@ -57,7 +57,7 @@ def test_a_mistake_gets_advice(monkeypatch, capsys, line, advice):
 
 
 def test_each_task_has_its_page():
-    assert [topic for topic in mistakes.TASKS if not topics.find(topic)] == []
+    assert [topic for topic in suggestions.TASKS if not topics.find(topic)] == []
 
 
 @pytest.mark.parametrize("stack", [[], ["prod"]])

@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from etcd_component.cli import main as command_line
-from etcd_component.cli import monitoring_bundle
+from etcd_component.cli.commands import monitoring
 from etcd_component.model import Instance, Monitor, Node
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
@@ -153,7 +153,7 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
             for monitored_cluster in clusters
         }
         outputs = json.loads(json.dumps({"monitoring": by_cluster, **others}))
-        monkeypatch.setattr("etcd_component.cli.outputs.of_stack", lambda name: outputs)
+        monkeypatch.setattr("etcd_component.cli.commands.outputs.of_stack", lambda name: outputs)
 
     return offer
 
@@ -161,7 +161,7 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 def write(stack: str, directory: Path, target: str | None = None) -> dict[str, list[str]]:
     """Run the command; return the files that it reports, by `wrote` and `removed`."""
     with contextlib.redirect_stdout(io.StringIO()) as printed:
-        monitoring_bundle.run(stack, directory, target, None)
+        monitoring.run(stack, directory, target, None)
     lists = re.findall(r"(wrote|removed) (.*?)(?:;| \()", printed.getvalue())
     return {verb: names.split(", ") for verb, names in lists}
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import DESTROY, UP, Command, steps
-from etcd_component.cli import destroy, inspect
+from etcd_component.cli.commands import destroy, inspect
 from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import root_password

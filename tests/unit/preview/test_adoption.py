@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeArgs
-from etcd_component.cli import destroy
+from etcd_component.cli.commands import destroy
 from etcd_component.observe import adoption as inspecting
 from etcd_component.plan.adoption import from_inspection
 from etcd_component.preview.removals import leaving

@@ -11,7 +11,7 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Command, Edit, by_hand
 from etcd_component.advice.terms import Terms
-from etcd_component.cli import status as command
+from etcd_component.cli.commands import status as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis import causes
 from etcd_component.shared.diagnosis.cause import Cause

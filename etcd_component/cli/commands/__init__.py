@@ -1,0 +1,1 @@
+"""The commands of `etcd-cluster`, each in a module or a package. `cli/arguments.py` lists them."""

@@ -1,0 +1,92 @@
+"""The command `arrived`: whether Patroni has moved to a stack's cluster. It changes nothing."""
+
+import re
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from etcd_component.advice.text import render
+from etcd_component.cli import connection_flags, terminal
+from etcd_component.cli.commands.arrived.report import Question, report
+from etcd_component.cli.project import require_cluster
+from etcd_component.cli.stack import Stack
+from etcd_component.model import Node
+from etcd_component.model.errors import ReportedError
+from etcd_component.shared.adoption.contents import Query
+from etcd_component.status import contents, desired
+from etcd_component.status.desired import DesiredCluster
+
+_PAUSE_SECONDS = 5
+
+
+def run(  # noqa: PLR0913 - one for each flag
+    stack: str,
+    *,
+    cluster: str | None,
+    members: Sequence[str] | None,
+    scopes: Sequence[str] | None,
+    old: Sequence[str] | None,
+    wait: int,
+    ssh_user: str | None,
+    ssh_key: str | None,
+    root_password_file: Path | None,
+    ask_root_password: bool,
+) -> int:
+    """Print the state of each scope; return 0 only if all have arrived. Raises ReportedError."""
+    expected = dict(map(_count, members or ()))
+    if wait < 0:
+        raise ReportedError(f"--wait: {wait} is negative; give seconds, such as 120")
+    password = connection_flags.root_password(root_password_file, ask=ask_root_password)
+    source = Stack(stack, ssh_user=ssh_user, ssh_key=ssh_key)
+    new = _cluster(source, cluster)
+    logins = (source.login(member.login) for member in new.members if member.login)
+    nodes = [Node(login.host, login) for login in logins]
+    old_nodes = (
+        connection_flags.machines("--old", old, ssh_user, None, ssh_key)[0] if old else nodes
+    )
+    question = Question(expected, tuple(map(_prefix, scopes or ())), new.access)
+    deadline, shown = time.monotonic() + wait, ""
+    while True:
+        # The old etcd comes last, so that a member which has returned to it is noticed.
+        after = contents.read(nodes, Query(new.root_passwords, new.name))
+        before = contents.read(old_nodes, Query((password,) if password else ()))
+        lines, has_arrived = report(before, after, question)
+        text = "\n".join(render(line, new.terms) for line in lines)
+        if has_arrived or time.monotonic() >= deadline:
+            terminal.show(text)
+            return 0 if has_arrived else 1
+        if text != shown:
+            terminal.say(f"{text} Waiting.\n")
+        shown = text
+        time.sleep(_PAUSE_SECONDS)
+
+
+def _cluster(stack: Stack, name: str | None) -> DesiredCluster:
+    clusters = {each.name: each for each in desired.read(stack.exported["deployment"], stack.name)}
+    names = sorted(clusters)
+    require_cluster(stack.name, name, names)
+    if name is None and len(names) > 1:
+        raise ReportedError(
+            f"the stack {stack.name} has the clusters {', '.join(names)}; choose the new one, such"
+            f" as --cluster {names[0]}"
+        )
+    cluster = clusters[name or names[0]]
+    if cluster.missing or cluster.restoring:
+        raise ReportedError(
+            f"an update of cluster {cluster.name} is half done; `etcd-cluster status` says how to"
+            " finish it"
+        )
+    return cluster
+
+
+def _count(text: str) -> tuple[str, int]:
+    match = re.fullmatch(r"(.+)=([0-9]{1,4})", text)
+    if not match:
+        raise ReportedError(
+            f"--members: {text!r} is not PREFIX=NUMBER; write it like /service/main/=3"
+        )
+    return _prefix(match[1]), int(match[2])
+
+
+def _prefix(text: str) -> str:
+    return f"/{text.strip('/')}/"

@@ -1,0 +1,337 @@
+"""The commands `backups`, `backup` and `backup-verify`: the backups of a stack's clusters.
+
+Targets and nodes are those of the inventory, if there is one, so that backups are found without
+the cluster and its state. The agent of this package is sent along with each command.
+"""
+
+import json
+import shutil
+import subprocess
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile
+from typing import Any, BinaryIO
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text, either, join, render
+from etcd_component.cli import progress, terminal
+from etcd_component.cli.commands.backups.s3_access import OWN_CREDENTIALS, S3Access
+from etcd_component.cli.project import require_cluster
+from etcd_component.cli.stack import Stack, checked
+from etcd_component.inventory.values.age_keys import from_passphrase
+from etcd_component.model import AgeKey, Cluster, Instance
+from etcd_component.model.errors import ReportedError
+from etcd_component.model.text import decode
+from etcd_component.model.words import join_words
+from etcd_component.plan import backup_first
+from etcd_component.remote_agent import agent_file, transcript
+from etcd_component.render.backup import stack_id, stores
+from etcd_component.shared.backups.backup_names import Backup, listing
+from etcd_component.shared.backups.stores import StoreError, open_off_site
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.backups.table import table
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status import nodes
+from etcd_component.status.facts import document_in
+
+_TRANSFER_SECONDS = 3600
+"""Limit for taking a backup, and for sending one to a node and restoring it there."""
+
+
+def show(
+    stack: str,
+    cluster: str | None,
+    *,
+    s3_credentials: str | None = None,
+    use_proxy: bool = False,
+    **flags: Any,
+) -> int:
+    """Print what all targets hold; return 1 if one cannot be read. Raises ReportedError."""
+    access = S3Access(s3_credentials, use_proxy)
+    clusters = _with_backups(Stack(stack, **flags), cluster)
+    _warn_of_flags(access, clusters)
+    places = [
+        (chosen, name, arguments, voter)
+        for chosen in clusters
+        for name, arguments in _targets(chosen).items()
+        for voter in (chosen.voters if _on_nodes(arguments) else [None])
+    ]
+    with progress.shown("Listing the backups in all targets"):
+        results = for_each(lambda place: _read(*place, access), places)
+    terminal.show(*(text for _, text in results))
+    return 0 if all(was_read for was_read, _ in results) else 1
+
+
+def take(stack: str, cluster: str | None, **flags: Any) -> None:
+    """Take a backup of each cluster now. Raises ReportedError at the end, if one has failed."""
+    clusters = _with_backups(Stack(stack, **flags), cluster)
+    if errors := [error for chosen in clusters if (error := _take(chosen))]:
+        raise ReportedError("\n".join(errors))
+
+
+def _take(cluster: Cluster) -> str:
+    """Back up to all targets from the first voter that is reached. Returns why that failed.
+
+    A directory may be lost with its machine, so more voters are asked until two have a backup.
+    Voters on a smaller side of a split brain are skipped.
+    """
+    wanted = 2 if backup_first.further_voters(cluster) else 1
+    flags = ["--with-second"] if wanted > 1 else []
+    holders: list[str] = []
+    faults, failure, split = [], "", ""
+    for voter in cluster.voters:
+        is_further = bool(holders or failure)
+        if len(holders) == wanted or (is_further and wanted == 1):
+            break
+        try:
+            _take_on(voter, ["--local"] if is_further else flags)
+            holders.append(voter.name)
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
+            if isinstance(error, nodes.DeclinedError):
+                split = str(error)
+            elif isinstance(error, nodes.AgentError) and not is_further:
+                failure = str(error)
+    if 0 < len(holders) < wanted:
+        terminal.say(
+            f"warning: {cluster.name}: no second voter could take a backup, so the one on"
+            f" {holders[0]} would be lost with that machine ({'; '.join(faults)})"
+        )
+    return failure if holders or failure else split or _unreachable(cluster, faults)
+
+
+def _take_on(voter: Instance, flags: list[str]) -> None:
+    """Have a voter take a backup, and print what it says. Raises InspectionError."""
+    arguments = ["backup", *flags, "--cluster", voter.cluster]
+    with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
+        printed = nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS)
+    terminal.paragraphs(*transcript.for_people(printed.split("\n")))
+
+
+def verify(
+    stack: str,
+    cluster: str | None,
+    identity: Path | None,
+    *,
+    s3_credentials: str | None = None,
+    use_proxy: bool = False,
+    **flags: Any,
+) -> None:
+    """Restore the newest backup of each off-site target as it lies there.
+
+    They are decrypted on this machine, with the private key of age in the file `identity`, or that
+    of the passphrase. Raises ReportedError at the end, if any of them has failed.
+    """
+    errors, source = [], Stack(stack, **flags)
+    access, clusters = S3Access(s3_credentials, use_proxy), _with_backups(source, cluster)
+    _warn_of_flags(access, clusters)
+    for chosen in clusters:
+        off_site = {name: each for name, each in _targets(chosen).items() if not _on_nodes(each)}
+        if not off_site:
+            note = Text(
+                "{name}: all its backups are on the nodes, which verify them. For those of"
+                " another place add a target to {etcd_backup}",
+                name=chosen.name,
+            )
+            terminal.show(render(note, chosen.terms))
+        owner = source.owner(chosen.name)
+        own = owner and stack_id(chosen, owner)
+        for name, arguments in off_site.items():
+            try:
+                target = Target(name, chosen.name, open_off_site(access.from_here(arguments)), own)
+                with progress.shown(f"Verifying the newest backup in {name}"):
+                    terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
+            except (StoreError, ReportedError, OSError) as error:
+                advice = access.advice(arguments) if isinstance(error, StoreError) else ""
+                errors.append(f"{chosen.name}: target {name}: {error}{advice}")
+    if errors:
+        raise ReportedError("\n".join(errors))
+
+
+def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) -> None:
+    """Print the private keys of passphrases, as identity files of age. Raises ReportedError."""
+    advice = "name a file that has the passphrase of the backups with --passphrase-file FILE"
+    if passphrase_file is None:
+        keys = {each.name: _key(each) for each in _with_backups(Stack(stack), cluster, advice)}
+    else:
+        try:
+            text = decode(passphrase_file.expanduser().read_bytes())
+        except OSError as error:
+            raise ReportedError(f"cannot read {passphrase_file}: {error.strerror}") from None
+        except UnicodeDecodeError:
+            raise ReportedError(f"{passphrase_file} is not text; save it as UTF-8") from None
+        keys = {"that passphrase": checked("--passphrase-file", from_passphrase, text)}
+    if not any(keys.values()):
+        raise ReportedError(
+            Text(
+                "no {etcd_backup} of the stack has a passphrase; if one had, {advice}",
+                advice=advice,
+            )
+        )
+    for name, key in keys.items():
+        if key:
+            terminal.show(f"# backups of {name}; public key: {key.recipient}\n{key.identity}")
+
+
+def _key(cluster: Cluster) -> AgeKey | None:
+    """The key of its passphrase, if backups have one."""
+    return cluster.settings.backup.key if cluster.settings.backup else None
+
+
+def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
+    return stores(cluster.settings.backup, cluster.settings) if cluster.settings.backup else {}
+
+
+def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
+    usual = "run `pulumi up`, or describe the cluster and its targets with --inventory FILE"
+    with progress.shown(f"Reading the stack {stack.name}"):
+        clusters = stack.clusters(advice or usual)
+    require_cluster(stack.name, name, [cluster.name for cluster in clusters])
+    found = [cluster for cluster in clusters if _targets(cluster) and name in {None, cluster.name}]
+    if not found:
+        raise ReportedError(
+            Text(
+                "no backups are configured for {subject}; {fix}",
+                subject=name or f"the stack {stack.name}",
+                fix=Remedy(
+                    "set {etcd_backup:true}{where} and run {up}",
+                    where=either(" in its vars (in a program: backup)", ""),
+                    up=UP,
+                ),
+            )
+        )
+    return found
+
+
+def _warn_of_flags(access: S3Access, clusters: list[Cluster]) -> None:
+    for warning in access.warnings([each for one in clusters for each in _targets(one).values()]):
+        terminal.say(f"warning: {warning}")
+
+
+def _on_nodes(arguments: Mapping[str, object]) -> bool:
+    return arguments["kind"] == "directory"
+
+
+def _read(
+    cluster: Cluster,
+    name: str,
+    arguments: Mapping[str, Any],
+    voter: Instance | None,
+    access: S3Access,
+) -> tuple[bool, str]:
+    """Whether a target, or its directory on a voter's node, can be read; and lines about it."""
+    where = f"{cluster.name}: target {name}"
+    try:
+        if voter:
+            where += f" ({arguments['directory']} on {voter.name})"
+            held = _files_on(voter, ["--directory", arguments["directory"]])
+        elif access.needs_node(arguments):
+            reader, held = _files_through_a_voter(cluster, arguments)
+            where += f" (bucket {arguments['bucket']} at {arguments['url']}, read by {reader})"
+        else:
+            store = open_off_site(access.from_here(arguments))
+            where += f" ({store.where})"
+            held = store.files()
+    except (StoreError, InspectionError) as error:
+        return False, f"{where}\n  {error}{access.advice(arguments)}"
+    directory = arguments["directory"] if voter else ""
+    return True, join("\n", (where, *table(listing(cluster.name, held), time.time(), directory)))
+
+
+def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:
+    """The names and sizes that `backup-files` finds on a node. Raises InspectionError."""
+    printed = nodes.run_agent(
+        voter.node.login, ["backup-files", *options], nodes.LIST_SECONDS, stdin
+    )
+    return dict(document_in(printed, "files")["files"])
+
+
+def _files_through_a_voter(
+    cluster: Cluster, arguments: Mapping[str, Any]
+) -> tuple[str, dict[str, int]]:
+    """The first voter whose node, even a new one, can list a target, and the files there."""
+    failed: dict[str, list[str]] = {}
+    for voter in cluster.voters:
+        try:
+            return voter.name, _files_on(voter, [], json.dumps(arguments).encode())
+        except InspectionError as error:
+            failed.setdefault(str(error), []).append(voter.name)
+    faults = "; ".join(f"{join_words(names)}: {fault}" for fault, names in failed.items())
+    raise StoreError(f"no node can read it ({faults}). {OWN_CREDENTIALS}")
+
+
+def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO) -> str:
+    """Run the agent on the first voter's node that can be reached. Raises ReportedError."""
+    arguments = [*arguments, "--cluster", cluster.name]
+    faults = []
+    for voter in cluster.voters:
+        stdin.seek(0)
+        try:
+            return nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS, stdin)
+        except nodes.AgentError:
+            raise
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
+    raise ReportedError(_unreachable(cluster, faults))
+
+
+def _unreachable(cluster: Cluster, faults: list[str]) -> str:
+    return (
+        f"no node of {cluster.name} can be reached ({'; '.join(faults)}); check the machines and"
+        " the login"
+    )
+
+
+# ---- verifying
+
+
+def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
+    """Restore the newest backup on a node, and record the verification. Raises ReportedError."""
+    newest = target.listing().newest
+    if newest is None:
+        raise StoreError(f"there is no backup in {target.store.where}")
+    with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:
+        work, key = Path(name), _key(cluster)
+        manifest = target.manifest_of(newest, work)
+        stored = target.fetch(newest, manifest, work)
+        stdin.write(agent_file.agent())
+        if not newest.is_encrypted:
+            with stored.open("rb") as stream:
+                shutil.copyfileobj(stream, stdin)
+        elif identity or (key and key.recipient in manifest.recipients):
+            stdin.flush()
+            _decrypt(newest, stored, stdin, identity, key)
+        else:
+            raise ReportedError(
+                Text(
+                    "{name} is encrypted for {recipients}, and {etcd_backup} has no passphrase, or"
+                    " another one now. Take a new backup with `etcd-cluster backup`, or name a"
+                    " file with the private key: --identity FILE",
+                    name=newest.name,
+                    recipients=" and ".join(manifest.recipients),
+                )
+            )
+        options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
+        verification = document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")
+        target.add_verification(newest, f"{json.dumps(verification)}\n", work)
+    keys = verification["keys"]
+    return f"{newest.name} was restored: revision {manifest.revision}, {keys} keys"
+
+
+def _decrypt(
+    backup: Backup, stored: Path, target: BinaryIO, identity: Path | None, key: AgeKey | None
+) -> None:
+    if shutil.which("age") is None:
+        raise ReportedError("`age` is missing on this machine; install the package age")
+    done = subprocess.run(
+        ["age", "--decrypt", "--identity", identity.expanduser() if identity else "-", stored],
+        input=key.identity if key else None,
+        stdout=target,
+        stderr=subprocess.PIPE,
+        errors="replace",
+        check=False,
+    )
+    if done.returncode != 0:
+        raise ReportedError(f"age cannot decrypt {backup.name}: {done.stderr.strip()}")

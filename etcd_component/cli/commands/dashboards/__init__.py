@@ -1,0 +1,200 @@
+"""The command `dashboards`: opens the monitor's dashboards to a browser on this machine.
+
+The monitor is reached through SSH with the recorded login, so that it need not listen for others.
+"""
+
+import contextlib
+import re
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from http.client import HTTPException
+from pathlib import Path
+from urllib.error import HTTPError, URLError
+from urllib.parse import urlsplit
+from urllib.request import getproxies
+
+from etcd_component.cli import terminal
+from etcd_component.cli.commands.dashboards import vmui
+from etcd_component.cli.commands.dashboards.download import vmui_files
+from etcd_component.model.errors import ReportedError
+from etcd_component.ssh import Login, client, failures
+from etcd_component.state import backend, clusters
+from etcd_component.state.clusters import DeployedMonitor as Monitor
+
+LOGIN_SECONDS = 20
+_DIAL_SECONDS = LOGIN_SECONDS // 2
+SERVICE_SECONDS = 5
+"""How long a monitor may refuse connections, as during a restart."""
+
+_KEEPALIVE = ("-oServerAliveInterval=15", "-oServerAliveCountMax=4")
+
+
+def run(stack: str, port: int) -> None:
+    """Serve the dashboards until interrupted; port 0 is any. Raises ReportedError."""
+    with contextlib.suppress(KeyboardInterrupt, SystemExit), opened(stack, port) as (_, ssh):
+        ssh.wait()
+        raise ReportedError("the SSH connection was lost; run the same command again")
+
+
+@contextlib.contextmanager
+def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]]]:
+    """Serve them while the context is open; gives the port and `ssh`. Raises ReportedError."""
+    monitor, inner = clusters.monitor(backend.export_state(stack)), free_port()
+    if monitor is None:
+        raise ReportedError(
+            f"the stack {stack} has no monitor yet; set etcd:etcd_monitor, or add a Monitor to your"
+            f" program, and run: etcd-cluster up {stack} (on the lab: make up MONITOR=1)"
+        )
+    with listen(vmui_files(), monitor, port, inner) as web, forwarded(monitor, inner, stack) as ssh:
+        threading.Thread(target=web.serve_forever, daemon=True).start()
+        try:
+            terminal.show(instructions(monitor, stack, web.server_port, getproxies()))
+            yield web.server_port, ssh
+        finally:
+            web.shutdown()
+
+
+def _local_url(monitor: Monitor, port: int) -> str:
+    """Its URL at the local end of a port forwarding; the certificate is valid there, too."""
+    return f"{urlsplit(monitor.url).scheme}://127.0.0.1:{port}"
+
+
+# ---- port forwarding
+
+
+@contextlib.contextmanager
+def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Forward a local port to the monitor while the context is open, by `ssh`.
+
+    Raises ReportedError if the monitor does not answer.
+    """
+    target = urlsplit(monitor.url).netloc
+    with tempfile.TemporaryDirectory(prefix="etcd-dashboards-") as name:
+        log = Path(name) / "log"
+        ssh_client = client.prepare(monitor.login, Path(name, "ssh"), dial_seconds=_DIAL_SECONDS)
+        with log.open("wb") as stderr:
+            process = ssh_client.start(
+                *("-N", "-T", "-oLogLevel=INFO", "-oExitOnForwardFailure=yes", *_KEEPALIVE),
+                *("-L", f"127.0.0.1:{port}:{target}", "node"),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=stderr,
+            )
+        try:
+            _await_answer(monitor, port, process, log, stack)
+            yield process
+        finally:
+            client.end(process)
+
+
+def _await_answer(
+    monitor: Monitor, port: int, process: subprocess.Popen[bytes], log: Path, stack: str
+) -> None:
+    opener = vmui.direct_opener(monitor.ca)
+    login_limit = time.monotonic() + LOGIN_SECONDS
+    service_limit = None
+    while True:
+        if process.poll() is not None:
+            raise ReportedError(login_problem(log.read_text(errors="replace"), monitor, stack))
+        try:
+            opener.open(f"{_local_url(monitor, port)}/health", timeout=SERVICE_SECONDS).close()
+        except HTTPError:
+            return
+        except (OSError, HTTPException) as error:
+            reason = error.reason if isinstance(error, URLError) else error
+        else:
+            return
+        now = time.monotonic()
+        if isinstance(reason, ConnectionRefusedError):
+            # `ssh` listens after the login.
+            if now > login_limit:
+                raise ReportedError(_unreachable(monitor.login, "the login takes too long"))
+        elif service_limit is None:
+            service_limit = now + SERVICE_SECONDS
+        elif now > service_limit:
+            raise ReportedError(service_problem(log.read_text(errors="replace"), monitor, stack))
+        time.sleep(0.1)
+
+
+def login_problem(log: str, monitor: Monitor, stack: str) -> str:
+    """Why `ssh` ended, from its log, and how to fix it."""
+    lines = [line.strip() for line in log.splitlines() if line.strip()] or ["ssh ended"]
+    failed = failures.of_login(monitor.login, log)
+    if failed and failed.kind is failures.Kind.HOST_KEY:
+        return failed
+    relogin = f"run: etcd-cluster relogin {stack}"
+    for pattern, fix in {
+        "Permission denied|Too many authentication failures": (
+            f"if the user or the key of the stack has changed, {relogin}"
+        ),
+        "Could not resolve hostname": (
+            f"correct its address in the stack file or your DNS, then {relogin}"
+        ),
+    }.items():
+        if line := next((line for line in lines if re.search(pattern, line)), ""):
+            return f"the login on the monitor's machine {monitor.login.host} failed ({line}); {fix}"
+    return _unreachable(monitor.login, lines[-1])
+
+
+def _unreachable(login: Login, reason: str) -> str:
+    host, port = login.first_hop
+    return (
+        f"the monitor's machine {login.host} cannot be reached ({reason}); check that it runs and"
+        f" that {host} port {port} is open to this machine"
+    )
+
+
+def service_problem(log: str, monitor: Monitor, stack: str) -> str:
+    """Why a machine that accepts the login does not forward to the monitor."""
+    if "administratively prohibited" in log:
+        return (
+            f"sshd on {monitor.login.host} refuses port forwarding. If `sshd -T` there shows that"
+            " AllowTcpForwarding, DisableForwarding or PermitOpen forbids it, change the existing"
+            " line in sshd_config or sshd_config.d, because a later one is ignored; check with"
+            " `sshd -t`, and reload sshd. Otherwise a `Match` block forbids it, or `restrict`,"
+            " `no-port-forwarding` or `permitopen` before the key in authorized_keys"
+        )
+    return (
+        f"the service etcd-monitor on {monitor.login.host} does not answer; start it with"
+        f" `systemctl start etcd-monitor` there, or repair it with: etcd-cluster up {stack}"
+    )
+
+
+# ---- the browser's side
+
+
+def listen(files: str, monitor: Monitor, port: int, forwarded_port: int) -> vmui.Server:
+    """The server for the browser. Raises ReportedError if the port cannot be used."""
+    try:
+        return vmui.Server(files, _local_url(monitor, forwarded_port), monitor.ca, port)
+    except (OSError, OverflowError) as error:
+        fix = "choose another one with --port; 0 takes any free one"
+        raise ReportedError(f"port {port} of this machine cannot be used: {error}; {fix}") from None
+
+
+def instructions(monitor: Monitor, stack: str, port: int, proxies: Mapping[str, str]) -> str:
+    """The URL, and what else the browser needs."""
+    lines = [f"Dashboards: http://127.0.0.1:{port}/ (Ctrl-C ends this)"]
+    if monitor.ca:
+        # Not passed on from here: that would open the monitor to every user of this machine.
+        lines.append(
+            "Log in as monitor. The password is monitor_password of:"
+            f" etcd-cluster outputs {stack} --show-secrets"
+        )
+    if "http" in proxies:
+        without_login = re.sub(r"//[^/]*@", "//", proxies["http"])
+        lines.append(
+            f"Your environment has the HTTP proxy {without_login}: a browser that uses it must not"
+            " do so for 127.0.0.1 (no_proxy=127.0.0.1)."
+        )
+    return "\n".join(lines)
+
+
+def free_port() -> int:
+    """A port of the loopback address that is free now."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return int(server.getsockname()[1])

@@ -1,0 +1,224 @@
+"""The commands `removal` and `destroy`: a `pulumi destroy` that works without some machines.
+
+Pulumi fails if it cannot log in to uninstall. For a Command without `delete` it makes no
+connection, so those of unreachable machines lose it in the state, and get it back afterwards.
+"""
+
+import sys
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from etcd_component.advice.text import Text, either, render
+from etcd_component.cli import terminal
+from etcd_component.cli.commands import relogin
+from etcd_component.cli.commands.recover import recover
+from etcd_component.cli.engine.run import pulumi
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.observe import dependents, hand_backs, logins, occupants
+from etcd_component.plan import erased_members, migration
+from etcd_component.preview.dependents import warnings
+from etcd_component.preview.removals import leaving, replaced
+from etcd_component.shared.adoption.found import OURS
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh import Login
+from etcd_component.state import backend, editing
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.editing import Uninstall
+from etcd_component.state.records.stack import StackRecord
+
+
+def removal(stack: str) -> None:
+    """Print what a destroy removes. Raises ReportedError."""
+    exported = backend.export_state(stack, secrets=False)
+    previous = from_export(exported)
+    for line in (*_erased(previous), *leaving(previous), *_others(exported)):
+        terminal.paragraphs(line)
+
+
+def _erased(previous: StackRecord) -> Iterator[str]:
+    """What an earlier destroy has done, and the way back, which may have to begin before this."""
+    for record in previous.clusters.values():
+        if text := erased_members.warning(record, shares_stack=len(previous.clusters) > 1):
+            yield render(text, record.terms)
+
+
+def _others(exported: Mapping[str, Any]) -> list[str]:
+    resources = filter(resource_types.is_foreign, exported["deployment"].get("resources") or ())
+    lines = [f"  {each['type']} {resource_names.of_urn(each['urn'])}" for each in resources]
+    loss = "A machine or disk among them loses its final snapshot and its local backups."
+    return lines and ["The stack has other resources, which are destroyed, too:", *lines, loss]
+
+
+def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) -> int:
+    """Destroy a stack; return Pulumi's exit status. Raises ReportedError."""
+    recover(stack)
+    exported = backend.export_state(stack)
+    previous, others = from_export(exported), _others(exported)
+    if protected := [name for name, each in previous.clusters.items() if each.protected]:
+        raise ReportedError(
+            Text(
+                "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
+                " {also} to false, then: etcd-cluster up {stack} && etcd-cluster destroy {stack}",
+                name=min(protected),
+                also=either("(in a program: safeguard, and protect)", "and `protect`"),
+                stack=stack,
+            )
+        )
+    if migration.pending(previous):
+        _refuse_during_migration(stack)
+    removed = leaving(previous, handed_back=hand_backs.observed(previous))
+    terminal.paragraphs(*_erased(previous), *removed, *others, stream=sys.stderr)
+    if others and not everything:
+        terminal.say(
+            "To keep them, delete the cluster from the program and run `pulumi up` instead."
+        )
+        _confirm("Destroy them, too?", "--all")
+    if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
+        _confirm(f"Destroy the stack {stack}?", "--yes")
+    uninstalls = editing.uninstalls(exported["deployment"])
+    failed = unreachable(uninstalls, partial(_relogin, stack))
+    if failed:
+        terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
+        terminal.say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
+        terminal.say(
+            "If the SSH user, key, port or bastion has changed, correct the stack file, or run"
+            f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key. If a machine has a new"
+            " address, run `pulumi up` with that address. Then repeat this."
+        )
+        if not skip_unreachable:
+            _confirm("Skip them and destroy everything else?", "--skip-unreachable")
+    reachable = {each.owner for each in uninstalls} - failed.keys()
+    if texts := _warnings(previous, reachable):
+        terminal.say(*(f"warning: {text}." for text in texts))
+        if flags.get("skip_preview") and not flags.get("yes"):
+            _confirm("Destroy it nevertheless?", "--yes")
+    status = _destroy(stack, uninstalls, failed, flags)
+    if status == 0 and failed:
+        terminal.say(
+            "", "Everything else was destroyed. When these machines are back, run there as root:"
+        )
+        terminal.say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
+    if status == 0 and (lines := [*_unrecorded_claims(previous)]):
+        terminal.say(
+            "", "An interrupted update may have left `etcd-node` here. If so, run there as root:"
+        )
+        terminal.say(*lines)
+    return status
+
+
+def _destroy(
+    stack: str, uninstalls: Sequence[Uninstall], skipped: Collection[str], flags: Mapping[str, bool]
+) -> int:
+    # A node that keeps its guard refuses the uninstall, so both are skipped.
+    editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
+    began = time.monotonic()
+    try:
+        status = pulumi("destroy", stack, **flags)
+    finally:
+        if skipped:
+            editing.skip_uninstalls(stack, ())
+    if status:
+        tried = [each for each in uninstalls if each.owner not in skipped]
+        _say_what_went_away(stack, tried, began)
+    return status
+
+
+def _say_what_went_away(stack: str, uninstalls: Sequence[Uninstall], since: float) -> None:
+    """A destroy runs no program, which would explain the plugin's error."""
+    machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
+    gone = for_each(lambda login: logins.went_away(login, since), machines.values())
+    for login, is_gone in zip(machines.values(), gone, strict=True):
+        if is_gone:
+            terminal.say(
+                f"The machine {login.host} went away during the destroy: it lost power, was"
+                " restarted, or was cut off. Fix: bring it back and run"
+                f" `etcd-cluster destroy {stack}` again. If it is gone for good, add"
+                " --skip-unreachable."
+            )
+
+
+def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
+    """What only the machines know: members that the state lacks, and units that need etcd."""
+    facts = dict(dependents.harmed(previous, reachable))
+    seen = occupants.among(previous, facts)
+    return [*replaced(previous.instances.values(), seen), *warnings(facts.items())]
+
+
+def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
+    """The machines that got the agent, and whose claim Pulumi may have missed.
+
+    The claim may also have been refused because of another stack's member. With `--owner`, the
+    command leaves that alone.
+    """
+    for name, instance in previous.instances.items():
+        cluster = previous.cluster(instance.cluster)
+        if instance.has_agent and cluster.owner and not (instance.is_claimed or instance.lost):
+            command = f"etcd-node uninstall --cluster {instance.cluster} --name {name}"
+            yield f"  {name} on {instance.address}\n    {command} --owner {cluster.owner}"
+
+
+def _confirm(question: str, flag: str) -> None:
+    if not (sys.stdin.isatty() and terminal.agrees(question)):
+        raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
+
+
+def unreachable(
+    uninstalls: Sequence[Uninstall], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
+) -> dict[str, tuple[str, str]]:
+    """Host and reason for each instance or monitor where a login fails; each is tried once.
+
+    `mend` gets the logins that fail, and returns those that it has replaced by working ones.
+    """
+    pairs = [(each.owner, each.login) for each in uninstalls]
+    tried = [*{login for _, login in pairs}]
+    reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
+    if failed := [login for login in tried if reasons[login]]:
+        reasons |= dict.fromkeys(mend(failed), "")
+    return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
+
+
+def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
+    if replaced := relogin.replace_failed(stack, failed):
+        hosts = ", ".join(sorted({login.host for login in replaced}))
+        terminal.say(
+            Text(
+                "The SSH login in the state no longer works on {hosts}; the {inventory}'s replaces"
+                " it.",
+                hosts=hosts,
+            )
+        )
+    return replaced
+
+
+def by_hand(previous: StackRecord, name: str, host: str) -> str:
+    """What is left on a machine, and the command that removes it as the destroy would have."""
+    node, words = previous.machine(name), ["etcd-monitor uninstall"]
+    if node.claim is None:
+        return f"  {name} on {host} goes with the uninstall of its machine"
+    if instance := previous.instances.get(name):
+        adoption = previous.cluster(instance.cluster).adoption
+        if name in adoption.returning:
+            command = f"etcd-node hand-back --cluster {instance.cluster} --name {name} --yes"
+            if adoption.found and adoption.found.origin == OURS:
+                command = "nothing: any stack can adopt it again"
+            return f"  {name} on {host}, which keeps its data\n    {command}"
+        words = [f"etcd-node uninstall --cluster {instance.cluster} --name {name}"]
+    words += (f"--remove-{what}" for what in node.claim.uninstall_removes)
+    if node.claim.skips_final_snapshot:
+        words.append("--no-final-snapshot")
+    return f"  {name} on {host}, data in {node.claim.data_dir}\n    {' '.join(words)} --yes"
+
+
+def _refuse_during_migration(stack: str) -> None:
+    ruling = table.during(Operation.MIGRATION, Operation.DESTROY)
+    if ruling.is_refused:
+        # The name comes before the commands, which are there to be copied.
+        problem = ruling.named(f"{ruling.reason}, no changes were made")
+        raise ReportedError(
+            problem + f". Run: etcd-cluster up {stack} && etcd-cluster destroy {stack}"
+        )

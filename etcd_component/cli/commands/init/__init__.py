@@ -1,0 +1,228 @@
+"""The command `init`: writes a project, and sets it up until only `pulumi up` is left."""
+
+import contextlib
+import os
+import re
+import shlex
+import shutil
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
+from etcd_component.cli import terminal
+from etcd_component.cli.commands import preflight
+from etcd_component.cli.commands.init import archive, environment, state, trust
+from etcd_component.cli.commands.init.files import Blueprint
+from etcd_component.cli.prompts import dialog, passphrase
+from etcd_component.cli.stack import AGENT, Stack, checked
+from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model import releases
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+
+@dataclass(frozen=True, slots=True)
+class _Answers:
+    """The flags that answer questions, with absolute paths."""
+
+    place: str | None
+    passphrase_file: Path | None
+    host_keys: Sequence[str]
+
+
+def run(
+    *,
+    place: str | None,
+    passphrase_file: Path | None,
+    host_keys: Sequence[str] | None,
+    files_only: bool,
+    **project: Any,
+) -> int:
+    """Write the files; for a person or with answers, do the rest. Raises ReportedError."""
+    blueprint = _checked(Blueprint(**project))
+    has_answers = bool(place or passphrase_file or host_keys)
+    if files_only and has_answers:
+        raise ReportedError("--files-only takes no --backend, --passphrase-file or --host-key")
+    if files_only or not (has_answers or dialog.has_person()):
+        blueprint.write()
+        _show_manual_steps(blueprint)
+        return 0
+    answers = _Answers(
+        place if not place or "://" in place else str(_absolute(place)),
+        passphrase_file and _absolute(passphrase_file),
+        host_keys or (),
+    )
+    _require_usable(blueprint.stack, answers)
+    if blueprint.is_written:
+        blueprint.require_same()
+    else:
+        blueprint.write()
+    try:
+        _set_up(blueprint, answers)
+    except (KeyboardInterrupt, EOFError):
+        terminal.say("", f"init: interrupted. {_way_on(blueprint, answers)}")
+        raise KeyboardInterrupt from None
+    except (ReportedError, OSError) as error:
+        terminal.paragraphs("", f"init: {error}", stream=sys.stderr)
+        terminal.say("", _way_on(blueprint, answers))
+        return 1
+    return 0
+
+
+def _absolute(path: str | Path) -> Path:
+    return Path(path).expanduser().absolute()
+
+
+def _checked(given: Blueprint) -> Blueprint:
+    if not re.fullmatch(r"[\w.-]{1,100}", given.stack, re.ASCII):
+        fix = "use letters, digits, '-', '_' and '.'"
+        raise ReportedError(f"--stack {given.stack} is no name; {fix}")
+    if given.nodes and _resembles_node(str(given.folder), given.nodes):
+        terminal.say(
+            f"warning: {given.folder} is taken as the project's directory. If it is a machine,"
+            " delete that directory, and write --node before each address."
+        )
+    return replace(
+        given,
+        ssh_user=given.ssh_user and checked("--ssh-user", KEYS["sshUser"], given.ssh_user),
+        ssh_key=str(_absolute(given.ssh_key)) if given.ssh_key and given.ssh_key != AGENT else None,
+        mirror=None if given.mirror is None else _archive_url(given.mirror, typed=given.typed),
+    )
+
+
+def _archive_url(mirror: str, *, typed: bool) -> str:
+    """A URL that names no archive is taken for a folder with the layout of etcd's releases."""
+    try:
+        url: str = checked("--mirror", KEYS["archiveUrl"], mirror)
+    except ReportedError as error:
+        # There is no state yet from which `main` could tell the terms.
+        terms = Terms.ARGUMENTS if typed else Terms.INVENTORY
+        raise ReportedError(render(str(error), terms)) from None
+    names_archive = re.search(r"[{?]|\.t?gz$", url)
+    return url if names_archive else f"{url.rstrip('/')}/{releases.ARCHIVE_PATH}"
+
+
+def _resembles_node(name: str, nodes: Sequence[str]) -> bool:
+    """Whether it looks like an address or a domain name, or like a node with another number."""
+    is_address = re.fullmatch(r"[\w-]+(\.[\w-]+)+|\[?\w*(:\w*){2,}\]?", name)
+    own, *others = (re.sub(r"\d+|(?<=-)[a-z]$", "0", each) for each in (name, *nodes))
+    return bool(is_address) or own in others
+
+
+def _require_usable(stack: str, answers: _Answers) -> None:
+    for fingerprint in answers.host_keys:
+        if not re.fullmatch(r"SHA256:[A-Za-z0-9+/]{43}", fingerprint):
+            raise ReportedError("--host-key takes SHA256:..., as `ssh-keygen -l` prints it")
+    if not shutil.which("pulumi"):
+        raise ReportedError(f"{backend.NOT_INSTALLED}, or add --files-only")
+    selected = os.environ.get("PULUMI_STACK") or stack
+    if selected.rpartition("/")[2] != stack:
+        raise ReportedError(
+            f"PULUMI_STACK has set this shell up for the stack {selected}, and not for {stack};"
+            " use a new shell without it"
+        )
+
+
+def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
+    stack, inside = blueprint.stack, replace(blueprint, folder=Path())
+    enter = _enter(blueprint)
+    with contextlib.chdir(blueprint.folder), contextlib.ExitStack() as held:
+        environment.install()
+        place = state.choose(stack, Path(blueprint.stack_file), answers.place)
+        # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
+        if inside.lacks_nodes:
+            again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
+            dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
+            return
+        file, is_new = answers.passphrase_file, not place.has_stack
+        provides = place.needs_passphrase and (file or not passphrase.is_in_shell())
+        if provides:
+            file = held.enter_context(passphrase.provided(stack, file, is_new=is_new))
+        if place.needs_passphrase and not is_new:
+            backend.check_passphrase(stack, Path(blueprint.stack_file))
+        backend.select_stack(stack, create=is_new)
+        terminal.show(f"{'Created' if is_new else 'Selected'} the stack {stack}.")
+        is_checked = _check_nodes(inside, answers.host_keys)
+    if provides:
+        dialog.explain(
+            "`pulumi` asks for the passphrase, but `etcd-cluster` needs it in a file that only you"
+            " can read. In each new shell, this gives it to both:",
+            f"export {passphrase.FILE_VARIABLE}={shlex.quote(str(file or 'FILE'))}",
+        )
+    condition = "ready" if is_checked else "set up, but not fully checked"
+    heading = f"The project is {condition}. This shows a preview, and asks before it applies it:"
+    dialog.explain(heading, *enter, *_proxy_exception(), "pulumi up")
+
+
+def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
+    """Whether all checks could be made. Raises ReportedError if one fails."""
+    flags: dict[str, Any] = {}
+    if blueprint.is_typed:
+        if not blueprint.nodes:
+            dialog.explain("No machine was checked: for a typed program, name them with --node.")
+            return False
+        flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
+    stack = Stack(blueprint.stack, **flags)
+    trust.establish(*stack.declared_logins(), fingerprints)
+    dialog.explain("Checking the machines ...")
+    if preflight.run(blueprint.stack, **flags):
+        raise ReportedError("not all machines have passed the preflight; the lines above say why")
+    clusters = stack.clusters("name its machines with --node")
+    if blueprint.is_typed:
+        cluster = archive.as_in_program(clusters[0], Path(blueprint.file_of_nodes))
+        if cluster is None:
+            dialog.explain("The download of etcd was not tried: the program computes its source.")
+            return False
+        clusters = [cluster]
+    archive.require_reachable(clusters, blueprint.file_of_nodes)
+    return True
+
+
+def _proxy_exception() -> list[str]:
+    """The line without which Pulumi's Python would reach its own engine through an HTTP proxy."""
+    has_proxy = any(os.environ.get(f"{kind}_proxy") for kind in ("http", "https", "grpc"))
+    direct = os.environ.get("no_proxy") or "localhost"
+    if not has_proxy or {"127.0.0.1", "*"} & set(direct.split(",")):
+        return []
+    return [f"export no_proxy={shlex.quote(f'{direct},127.0.0.1')}"]
+
+
+def _enter(blueprint: Blueprint) -> list[str]:
+    return [] if blueprint.folder.samefile(".") else [f"cd {shlex.quote(str(blueprint.folder))}"]
+
+
+def _stack_flag(stack: str) -> list[str]:
+    return [] if stack == "prod" else ["--stack", stack]
+
+
+def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
+    if blueprint.is_typed or answers != _Answers(None, None, ()):
+        return "What is done is kept. To go on, repeat the command."
+    words = ["etcd-cluster", "init", str(blueprint.folder), *_stack_flag(blueprint.stack)]
+    return f"What is done is kept. To go on, run:\n  {shlex.join(words)}"
+
+
+def _missing_nodes(blueprint: Blueprint) -> str:
+    return (
+        "If you have an etcd already, go on with `etcd-cluster help empty-project`. For a new"
+        f" cluster, write your machines' addresses into {blueprint.file_of_nodes}."
+    )
+
+
+def _show_manual_steps(blueprint: Blueprint) -> None:
+    if blueprint.lacks_nodes:
+        dialog.explain(_missing_nodes(blueprint))
+    dialog.explain(
+        "Typed on a terminal, `etcd-cluster init` in the project does the rest. To do it yourself,"
+        " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
+        *_enter(blueprint),
+        "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
+        "pulumi login --local",
+        f"export {passphrase.FILE_VARIABLE}=FILE_WITH_A_NEW_PASSPHRASE",
+        f"pulumi stack init {blueprint.stack}",
+        "pulumi up",
+    )

@@ -1,0 +1,116 @@
+"""The place of the project's state, and its stack there.
+
+The place is recorded in Pulumi.yaml, where it overrides `pulumi login` for this project alone.
+"""
+
+import json
+import os
+import pwd
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.cli import project, terminal
+from etcd_component.cli.prompts import dialog
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+_VARIABLE = "PULUMI_BACKEND_URL"
+_DIRECTORY = "~/etcd-state"
+_PASSWORD = re.compile(r"://[^/@]*:[^/@]*@|[?&]password=")
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """What a backend means for a stack."""
+
+    has_stack: bool
+    needs_passphrase: bool
+
+
+def choose(stack: str, stack_file: Path, flag: str | None) -> Place:
+    """Find or ask for the backend, and record it once it has worked. Raises ReportedError."""
+    recorded = (project.settings().get("backend") or {}).get("url")
+    url = _url(flag) if flag else recorded or _asked()
+    for source, other in (("backend.url in Pulumi.yaml", recorded), (_VARIABLE, _of_shell())):
+        if other and other != url:
+            raise ReportedError(f"{source} names another place for the state; use or remove it")
+    settings = stack_file.read_text("utf-8", "replace")
+    was_created = bool(re.search(r"(?m)^(encryptionsalt|encryptedkey):", settings))
+    if url.startswith("file:///") and not was_created:
+        directory = Path(url.removeprefix("file://").partition("?")[0])
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    has_stack = _has_own_stack(url, stack, was_created=was_created)
+    if not recorded and not _PASSWORD.search(url):
+        with Path("Pulumi.yaml").open("a", encoding="utf-8") as stream:
+            stream.write(f"\nbackend:\n  url: {json.dumps(url, ensure_ascii=False)}\n")
+        terminal.show(f"Pulumi.yaml now names {url}.")
+    has_key_service = _is_service(url) or "\nencryptedkey:" in f"\n{settings}"
+    return Place(has_stack, "encryptionsalt:" in settings or not has_key_service)
+
+
+def _has_own_stack(url: str, stack: str, *, was_created: bool) -> bool:
+    """Raises ReportedError if the stack is missing although it was created, or is another's."""
+    found = backend.summary(stack, {**os.environ, _VARIABLE: url})
+    if found is None:
+        if was_created:
+            raise ReportedError(
+                f"the stack {stack} was created before, but its state is not in this place. Name"
+                " the place that has it, or see `etcd-cluster help lost-state`. If the stack has"
+                " no cluster, delete the lines that begin with `encrypt` in its stack file"
+            )
+        return False
+    # Pulumi Cloud leaves no trace in a stack file, so there the user's selection is the evidence.
+    if was_created or (found["current"] and (_is_service(url) or not found.get("resourceCount"))):
+        return True
+    way = f"run `pulumi stack select {stack}`" if _is_service(url) else "put its stack file back"
+    raise ReportedError(
+        f"this place already has a stack {stack} of a project {project.name_of(stack)}, whose"
+        " cluster `pulumi up` would change. For a new cluster, change `name` in Pulumi.yaml; to"
+        f" work on that one, {way}"
+    )
+
+
+def _is_service(url: str) -> bool:
+    return url.startswith(("https://", "http://"))
+
+
+def _asked() -> str:
+    current = _of_shell() or _of_login()
+    # A URL with a password is neither shown nor recorded, so it stays in force where it is.
+    if _PASSWORD.search(current) or (current and not dialog.has_person()):
+        return current
+    dialog.explain(
+        "Pulumi keeps a record of the cluster, the state, which you must back up. Name a"
+        " directory for it, or a shared backend such as s3://BUCKET."
+    )
+    default = current or _DIRECTORY
+    return _url(dialog.ask(f"Place of the state [{default}]:", "--backend PLACE") or default)
+
+
+def _url(place: str) -> str:
+    if _PASSWORD.search(place):
+        raise ReportedError(
+            "the place of the state has a password, which must not be written into Pulumi.yaml;"
+            " run `pulumi login` with it, and name no place here"
+        )
+    if "://" in place:
+        return place
+    directory = os.path.abspath(os.path.expanduser(place))  # noqa: PTH100, PTH111 - never raise
+    if re.search(r"[?#%]", directory):
+        raise ReportedError(f"Pulumi reads {directory} as a URL; choose a path without ?, # and %")
+    return f"file://{directory}"
+
+
+def _of_shell() -> str:
+    return os.environ.get(_VARIABLE, "")
+
+
+def _of_login() -> str:
+    """The backend of `pulumi login`, if any. Without one, `pulumi whoami` would begin a login."""
+    try:
+        # Pulumi ignores HOME.
+        home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
+        return str(json.loads((home / "credentials.json").read_bytes())["current"])
+    except (OSError, ValueError, KeyError, TypeError):
+        return ""

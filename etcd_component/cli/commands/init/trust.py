@@ -1,0 +1,94 @@
+"""Shows the fingerprints of unknown host keys, and records those that the user trusts."""
+
+import shlex
+from collections.abc import Collection, Sequence
+from pathlib import Path
+
+from etcd_component.cli import terminal
+from etcd_component.cli.prompts import dialog
+from etcd_component.model.errors import ReportedError
+from etcd_component.ssh import (
+    DEFAULT_PORT,
+    DEFAULT_USER,
+    Login,
+    LoginError,
+    failures,
+    host_keys,
+    key_format,
+    probe,
+)
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.login_settings import Hop, LoginSettings
+
+
+def establish(settings: LoginSettings, logins: Sequence[Login], trusted: Collection[str]) -> None:
+    """Make the host keys of all machines and bastions known. `trusted` replaces the questions.
+
+    Raises ReportedError with all machines that are left. The keys of the others stay recorded.
+    """
+    if not settings.check_host_keys or settings.trust_on_first_use:
+        return
+    problems: dict[str, str] = {}
+    for login in logins:
+        try:
+            # A default gives way to ~/.ssh/config.
+            port = None if login.port == DEFAULT_PORT and not settings.port else login.port
+            user = None if login.user == DEFAULT_USER else login.user
+            for hop in settings.hops(login.host, port, user):
+                place = host_keys.name_of(hop.config)
+                if place not in problems:
+                    problems[place] = _settle(hop, trusted)
+                if problems[place]:
+                    break
+        except LoginError as error:
+            problems[login.host] = "; ".join(error.findings[0])
+    if left := [f"{host}: {problem}" for host, problem in problems.items() if problem]:
+        raise ReportedError("\n  ".join(["not all machines are ready:", *left]))
+
+
+def _settle(hop: Hop, trusted: Collection[str]) -> str:
+    """Record the key of one machine if it is new and trusted; return the problem, if any."""
+    try:
+        offered = probe.offered_key(hop.config, hop.bastion)
+    except InspectionError as error:
+        if failures.kind_of(str(error)):
+            return str(error)
+        return f"{error}; start the machine, or correct its address in the project"
+    name, fingerprint = host_keys.name_of(hop.config), key_format.fingerprint(offered)
+    lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
+    if any(key.marker == "@revoked" and key.text == offered for key in lines):
+        return f"its host key {fingerprint} is revoked; give the machine a new one"
+    known = [key for key in lines if not key.marker and key.key_type in host_keys.HOST_KEY_TYPES]
+    rivals = [key for key in known if key.key_type == offered.split()[0]]
+    if rivals and all(key.text != offered for key in rivals):
+        forget = shlex.join(["ssh-keygen", "-R", name, "-f", str(rivals[0].file)])
+        return (
+            f"its host key has changed to {fingerprint}, so another machine may be answering. If"
+            f" you have reinstalled it, run `{forget}`"
+        )
+    if known:  # A key of another type is checked by the preflight's login.
+        return ""
+    if trusted or not dialog.has_person():
+        if fingerprint not in trusted:
+            return f"its host key is unknown; if it is the machine's, add --host-key {fingerprint}"
+    elif not _is_confirmed(name, offered):
+        return "you did not trust its host key; check the address, and who answers there"
+    _append(hop.known_hosts[0], f"{name} {offered}\n")
+    terminal.show(f"Added {name} to {hop.known_hosts[0]}.")
+    return ""
+
+
+def _is_confirmed(name: str, key: str) -> bool:
+    kind = key.removeprefix("ssh-").split()[0].partition("-")[0]
+    dialog.explain(f"{name} has the host key", key_format.fingerprint(key))
+    terminal.show(f"Compare it on its console: ssh-keygen -lf /etc/ssh/ssh_host_{kind}_key.pub")
+    return dialog.agrees("Trust this key?", "--host-key FINGERPRINT")
+
+
+def _append(file: Path, line: str) -> None:
+    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if not file.exists():
+        file.touch(mode=0o600)
+    lacks_newline = file.read_bytes()[-1:] not in (b"", b"\n")
+    with file.open("a", encoding="utf-8") as stream:
+        stream.write(f"\n{line}" if lacks_newline else line)

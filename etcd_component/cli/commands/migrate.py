@@ -1,0 +1,60 @@
+"""The command `migrate`: converts the state of release 0.1. It connects to no machine."""
+
+import hashlib
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from etcd_component.cli import atomic_write, terminal
+from etcd_component.cli.commands.recover import recover
+from etcd_component.model import deprecated, resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend, formats, release_0_1
+
+
+def run(stack: str, *, new_outputs: bool) -> None:
+    """Save the state and replace it, in one import. Raises ReportedError."""
+    with suppress(formats.UnknownFormat):  # Raised after it has made sure that no run is active.
+        recover(stack)
+    encrypted = backend.export_state(stack, secrets=False, any_format=True)
+    if any(map(formats.is_of_first, encrypted["deployment"].get("resources") or ())):
+        state = backend.export_state(stack, any_format=True)
+        state["deployment"] = release_0_1.converted(state["deployment"])
+        formats.require_known(state["deployment"])
+        terminal.show(
+            f"saved the former state, with its secrets encrypted, in {_save(stack, encrypted)}"
+        )
+        backend.import_state(stack, state)
+        terminal.show(
+            "converted the state; no node was contacted. Next, without an edit: pulumi up"
+        )
+    else:
+        formats.require_known(encrypted["deployment"])
+        terminal.show(f"the stack {stack} has no state of release 0.1; nothing to convert")
+    if new_outputs:
+        _use_new_outputs(stack)
+
+
+def _save(stack: str, state: Mapping[str, Any]) -> Path:
+    """Write a state to a file that is named after its content, so that it replaces no other."""
+    text = json.dumps(state, indent=2)
+    digest = hashlib.sha256(text.encode()).hexdigest()[:8]
+    name = f"{stack.rpartition('/')[2]}-before-migration-{digest}.json"
+    try:
+        atomic_write.write_files(Path.cwd(), {name: text})
+    except OSError as error:
+        raise ReportedError(
+            f"cannot save the state in {Path.cwd()}: {error.strerror}. No changes were made"
+        ) from None
+    return Path.cwd() / name
+
+
+def _use_new_outputs(stack: str) -> None:
+    state = backend.export_state(stack, secrets=False)
+    resources = state["deployment"].get("resources") or ()
+    clusters = (each for each in resources if each["type"] == resource_types.CLUSTER)
+    if [each for each in clusters if (each.get("outputs") or {}).pop(deprecated.SHAPE, None)]:
+        backend.import_state(stack, state)
+    terminal.show("after the next update, each output of clusters is a map by their names")

@@ -1,0 +1,80 @@
+"""The command `monitoring`: writes the monitoring files of a stack into a directory."""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+
+from etcd_component.cli import atomic_write, terminal
+from etcd_component.cli.commands import outputs
+from etcd_component.cli.stack import checked
+from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model.decoding import from_json
+from etcd_component.model.errors import ReportedError
+from etcd_component.model.monitor import RUNBOOK_URL
+from etcd_component.monitoring import bundle
+from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+
+_MANIFEST = ".written.json"
+"""Lists the stack and its files, so that only those are ever removed."""
+
+
+def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) -> None:
+    """Write the files of a stack, remove those that it no longer has, and print the changes.
+
+    `at` is their directory on the machine that reads them, by default the same. `runbook_url` is
+    by default the stack's. Raises ReportedError.
+    """
+    url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
+    values = outputs.of_stack(stack)
+    files = bundle.files(
+        [from_json(MonitoredCluster, each) for _, each in sorted(values["monitoring"].items())],
+        at or str(directory.absolute()),
+        url or values.get("runbook_url", RUNBOOK_URL),
+    )
+    try:
+        previous = _previous_files(directory, stack)
+        directory.mkdir(parents=True, exist_ok=True)
+        atomic_write.add_gitignore(directory)
+        for path in {(directory / file).parent for file in files}:
+            path.mkdir(parents=True, exist_ok=True)
+        # New files are listed before they are written, so that the next run can remove those of an
+        # interrupted one.
+        _write_manifest(directory, stack, [*dict.fromkeys([*previous, *files])])
+        written = atomic_write.write_files(directory, files, bundle.is_secret)
+        removed = [path for path in previous if path not in files and _remove(directory, path)]
+        _write_manifest(directory, stack, [*files])
+    except OSError as error:
+        raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
+    lists = {"wrote": written, "removed": removed}
+    results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
+    terminal.show(f"{results or 'all files are up to date'} ({directory})")
+
+
+def _previous_files(directory: Path, stack: str) -> list[str]:
+    file = directory / _MANIFEST
+    if not file.exists():
+        return []
+    manifest = json.loads(file.read_text(encoding="utf-8"))
+    if manifest["stack"] != stack:
+        raise ReportedError(
+            f"{directory} has the files of the stack {manifest['stack']}; choose another directory"
+            f" for the stack {stack}"
+        )
+    return list(manifest["files"])
+
+
+def _write_manifest(directory: Path, stack: str, files: Sequence[str]) -> None:
+    atomic_write.write_files(
+        directory, {_MANIFEST: json.dumps({"stack": stack, "files": files}) + "\n"}
+    )
+
+
+def _remove(directory: Path, path: str) -> bool:
+    """Whether the file existed."""
+    file = directory / path
+    if not file.exists():
+        return False
+    file.unlink()
+    if not any(file.parent.iterdir()):
+        file.parent.rmdir()
+    return True

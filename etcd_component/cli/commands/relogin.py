@@ -1,0 +1,140 @@
+"""The command `relogin`: writes the current logins into the state.
+
+Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
+update only replaces the login of what it changes anyway, see `resources.steering`.
+"""
+
+from collections.abc import Callable, Collection, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from etcd_component.cli import terminal
+from etcd_component.cli.commands.recover import recover
+from etcd_component.cli.stack import Stack
+from etcd_component.inventory import Configuration
+from etcd_component.model import resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.observe import logins
+from etcd_component.observe.changed_host_keys import trusted_keys
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh.host_keys import replace_keys
+from etcd_component.ssh.key_format import fingerprint
+from etcd_component.state import backend, editing
+from etcd_component.state.decoding.stack import from_export
+
+
+def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> None:
+    """Write the logins of the inventory, else those of the flags. Raises ReportedError.
+
+    `host_keys` are the fingerprints of changed host keys. Without other flags, only those change.
+    """
+    recover(stack)
+    if host_keys:
+        _trust(Stack(stack, **flags), host_keys)
+        if not any(flags.values()):
+            return
+    source = Stack(stack, **flags)
+    configuration = source.configuration()
+    if not (configuration or source.ssh_user or source.ssh_key):
+        raise ReportedError(
+            f"the stack {stack} has no inventory, so name the new login: --ssh-key FILE,"
+            " --ssh-user NAME, or both"
+        )
+    deployment = _editable(source)
+    current = _with_former_hosts(configuration, source) if configuration else source.login
+    commands, unknown = editing.rewrite_logins(deployment, current)
+    if commands:
+        backend.import_state(stack, source.exported)
+    terminal.show(f"updated the login of {commands} commands in the state")
+    for host in unknown:
+        terminal.show(
+            f"{host} is not in the inventory, and no login of the other hosts works there. If it"
+            " has one of its own, add its line again, then repeat this"
+        )
+
+
+def _editable(source: Stack) -> Mapping[str, Any]:
+    deployment = source.exported["deployment"] or {}
+    if deployment.get("pending_operations"):
+        raise ReportedError("the last update was interrupted; run `pulumi up` first")
+    return deployment
+
+
+def _trust(source: Stack, fingerprints: Collection[str]) -> None:
+    """Put the host keys with these fingerprints into known_hosts and into the state."""
+    configuration = source.configuration()
+    today = [node.login for node in configuration.nodes.values()] if configuration else []
+    keys = trusted_keys([*today, *map(source.login, _recorded(source))], fingerprints)
+    if missing := {*fingerprints} - {*map(fingerprint, keys.values())}:
+        raise ReportedError(
+            f"--host-key: no machine or bastion of the stack {source.name} answers with the key"
+            f" {min(missing)}, so no changes were made; check the stack and the fingerprint"
+        )
+    outdated = {
+        (hop.known_as, file): key
+        for login in today
+        for hop in filter(None, (login, login.bastion))
+        if (key := keys.get((hop.host, hop.port))) and key != hop.host_key
+        for file in hop.known_in
+    }
+    for (name, file), key in outdated.items():
+        try:
+            replace_keys(name, Path(file), key)
+        except LoginError as error:
+            raise ReportedError("; ".join(error.findings[0])) from None
+        terminal.show(f"replaced the host key of {name} in {file}")
+    if editing.replace_host_keys(_editable(source), keys):
+        backend.import_state(source.name, source.exported)
+    for (host, port), key in keys.items():
+        terminal.show(f"the stack expects the host key {fingerprint(key)} of {host} port {port}")
+
+
+def _with_former_hosts(
+    configuration: Configuration, source: Stack
+) -> Callable[[Login], Login | None]:
+    """Like `logins_in`; at a host or port that is no longer declared, it tries the other logins."""
+    declared, state = logins_in(configuration), _recorded(source)
+    today = [node.login for node in configuration.nodes.values()]
+
+    @cache
+    def current(recorded: Login) -> Login | None:
+        if login := declared(recorded):
+            return login
+        is_current = recorded in logins.candidates(recorded, today, state)
+        return logins.successor(recorded, today, state) or (recorded if is_current else None)
+
+    return current
+
+
+def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
+    """Replace the logins that one of the inventory can stand in for; those that were replaced.
+
+    Raises ReportedError if the state cannot be written.
+    """
+    source = Stack(stack)
+    try:
+        configuration = source.configuration()
+    except ReportedError:
+        return set()  # A destroy needs no valid inventory.
+    today = [node.login for node in configuration.nodes.values()] if configuration else []
+    state = _recorded(source)
+    successors = for_each(lambda login: logins.successor(login, today, state), [*failed])
+    found = {old: new for old, new in zip(failed, successors, strict=True) if new}
+    if found:
+        editing.rewrite_logins(source.exported["deployment"], found.get)
+        backend.import_state(stack, source.exported)
+    return {*found}
+
+
+def _recorded(source: Stack) -> frozenset[Login]:
+    return from_export(source.exported, resource_types.PACKAGE).logins
+
+
+def logins_in(configuration: Configuration) -> Callable[[Login], Login | None]:
+    """Finds the configuration's login on the machine of a recorded one."""
+    by_place = {
+        (node.login.host, node.login.port): node.login for node in configuration.nodes.values()
+    }
+    return lambda recorded: by_place.get((recorded.host, recorded.port))

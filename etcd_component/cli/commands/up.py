@@ -1,0 +1,76 @@
+"""The commands `up` and `preview`: those of Pulumi, also after a run was killed."""
+
+import contextlib
+import json
+import os
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from etcd_component.cli.commands.recover import recover
+from etcd_component.cli.engine.run import pulumi
+from etcd_component.cli.terminal import say
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+from etcd_component.state.decoding.stack import from_export
+
+MAX_BYTES: Final = 128 * 1024
+"""Of the variable in which the engine passes the configuration: Linux's `MAX_ARG_STRLEN`."""
+
+
+def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
+    """Return Pulumi's exit status. Raises ReportedError."""
+    _prepare(stack)
+    # Pulumi would offer to create a stack that does not exist.
+    backend.export_state(stack, secrets=False)
+    return pulumi("preview", stack, *options, diff=diff)
+
+
+def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
+    """Return Pulumi's exit status. Raises ReportedError."""
+    _prepare(stack)
+    status = pulumi("up", stack, *options, **flags)
+    if status == 0:
+        with contextlib.suppress(ReportedError):
+            _say_how_to_connect(stack)
+    return status
+
+
+def _prepare(stack: str) -> None:
+    recover(stack)
+    try:
+        size = length(backend.configuration(stack))
+    except ReportedError:
+        return  # Pulumi reports it, or asks for the passphrase.
+    if size > MAX_BYTES:
+        raise ReportedError(
+            f"the configuration of the stack {stack} is too large: {size // 1024} KiB, but Linux"
+            f" limits it to {MAX_BYTES // 1024} KiB. Move etcd:inventory into a file, and set"
+            " etcd:inventoryFile to its path."
+        )
+
+
+def length(values: Mapping[str, str]) -> int:
+    """Bytes of the environment variable with these values, including the NUL at its end."""
+    text = json.dumps(values, ensure_ascii=False, separators=(",", ":"))
+    # Go writes these as `\u003c`.
+    escaped = sum(text.count(character) for character in "<>&")
+    return len(f"PULUMI_CONFIG={text}".encode()) + 1 + 5 * escaped
+
+
+def _say_how_to_connect(stack: str) -> None:
+    previous = from_export(backend.export_state(stack, secrets=False))
+    urls = {
+        name: ",".join(f"https://{endpoint}" for endpoint in cluster.endpoints)
+        for name, cluster in previous.clusters.items()
+    }
+    if urls:
+        which = f" --cluster {min(urls)}" if len(urls) > 1 else ""
+        say("", *(f"{name} answers at {url}" for name, url in urls.items() if url))
+        say(f"To talk to {min(urls) if which else 'it'}, type or paste:", "")
+        # Set by `make`, whose user may not have this command on PATH yet.
+        if setup := os.environ.get("ETCD_SHELL_SETUP"):
+            say(f"  {setup}")
+        say(f'  eval "$(etcd-cluster etcdctl {stack}{which})"', "  etcdctl member list -w table")
+    if url := previous.monitor.url:
+        say("", f"The monitor answers at {url}. Its dashboards in a browser:")
+        say("", f"  etcd-cluster dashboards {stack}")

@@ -1,1 +1,0 @@
-"""The steps of `init`. Each does only what is still missing."""
