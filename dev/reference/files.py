@@ -10,6 +10,7 @@ from dev.reference import (
     clients_page,
     diagrams,
     example_stack,
+    findings_page,
     package_schema,
     page,
     project,
@@ -27,12 +28,14 @@ def generated() -> dict[Path, str]:
     reference, pulumi = ROOT / "docs/reference/configuration.md", ROOT / "Pulumi.yaml"
     table = ROOT / "docs/reference/half-done.md"
     clients = ROOT / "docs/reference/client-effects.md"
+    status = ROOT / "docs/reference/status.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
         reference: page.with_tables(reference.read_text(encoding="utf-8")),
         table: table_page.with_tables(table.read_text(encoding="utf-8")),
         clients: clients_page.with_table(clients.read_text(encoding="utf-8")),
+        status: findings_page.with_tables(status.read_text(encoding="utf-8")),
         pulumi: project.with_settings(pulumi.read_text(encoding="utf-8")),
         ROOT / "stacks" / "Pulumi.example.yaml.txt": example_stack.text(),
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),

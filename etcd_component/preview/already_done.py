@@ -62,7 +62,7 @@ def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterato
         "<is|are> no longer on <its machine|their machines>, so nothing is removed there": [
             each.member
             for each in report.findings
-            if each.key == OTHER_MEMBER and each.member in step.leaves
+            if each.type is OTHER_MEMBER and each.member in step.leaves
         ],
         "<has|have> rejoined already, and keep<s|> <its|their> data": [
             each.name

@@ -1,26 +1,16 @@
 """The warnings of a preview about drift, and about an update that the nodes would refuse. Pure."""
 
 from collections.abc import Collection, Iterator
-from typing import Final
 
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Finding, Report
-from etcd_component.status.unfinished import key_of
+from etcd_component.status.silence import NOT_INSPECTED
 
-_REPORTED_ELSEWHERE: Final = frozenset({"no-answer", "certificate-expiring", "certificate-expired"})
-"""Findings that `reachability` and `certificate_expiry` report in each preview."""
-_FIXED_BY_UP: Final = frozenset(
-    {
-        "not-finished",
-        "not-joined",
-        *(key_of(each) for each in Operation if each is not Operation.HAND_BACK),
-    }
-)
-"""Findings that `pulumi up` fixes; the resources in the preview show it."""
 _MAX_FINDINGS = 12
 
 
@@ -34,7 +24,7 @@ def warnings(
     reached = any(row.observed.reached for row in report.rows)
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if findings:
-        if all(finding.key == "not-inspected" for finding in findings):
+        if all(finding.type is NOT_INSPECTED for finding in findings):
             verdict = "was not fully checked for drift"
             if not any(row.ssh_failure for row in report.rows):
                 verdict += " (`etcd-cluster status` waits longer)"
@@ -60,6 +50,6 @@ def warnings(
 
 
 def _is_drift(finding: Finding, *, reached: bool) -> bool:
-    if finding.note or finding.key in _REPORTED_ELSEWHERE | _FIXED_BY_UP:
+    if finding.note or Trait.NOT_IN_PREVIEW in finding.type.traits:
         return False
-    return reached or finding.key not in {"no-list", "not-a-member", "certificate-served"}
+    return reached or Trait.NEEDS_CONNECTION not in finding.type.traits

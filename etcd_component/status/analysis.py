@@ -1,6 +1,5 @@
-"""From an observation to a report: health, quorum, drift. Pure."""
+"""Turns an observation into a report on health, quorum and drift. Pure."""
 
-from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain
 from urllib.parse import urlsplit
@@ -9,102 +8,47 @@ from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.failures import Failure
-from etcd_component.status.backups import backup_findings, newest_backups, unseen_voters
-from etcd_component.status.cause_findings import cause_findings
-from etcd_component.status.cluster_findings import cluster_findings
-from etcd_component.status.defrag import defrag_findings
+from etcd_component.status.backups import newest_backups
+from etcd_component.status.cause_findings import diagnosed
 from etcd_component.status.desired import DesiredMember
-from etcd_component.status.disk_findings import with_disks
-from etcd_component.status.future_backups import future_findings
 from etcd_component.status.links import unreliable_voters
-from etcd_component.status.lost_writes import with_lost_writes
-from etcd_component.status.member_findings import member_findings
-from etcd_component.status.mount_findings import with_mounts
-from etcd_component.status.refused_edits import with_refusals
-from etcd_component.status.restore_findings import with_restores
-from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
+from etcd_component.status.pipeline import findings_of
+from etcd_component.status.results import ClusterView, Observation, Report, Row
 from etcd_component.status.sides import sides_of
-from etcd_component.status.silence import not_inspected
-from etcd_component.status.situation import admitted, situation_of
-from etcd_component.status.split_findings import with_split
-from etcd_component.status.symptoms import causes_first
-from etcd_component.status.unfinished import with_unfinished
-from etcd_component.status.unknown_findings import with_unknowns
-from etcd_component.status.unrecorded_members import successor, unrecorded_findings
-from etcd_component.status.zones import zone_findings
-
-_ADOPTING = Finding(
-    "adoption-unfinished", "all members are taken over, but later steps have not run", RUN_UPDATE
-)
+from etcd_component.status.situation import situation_of
+from etcd_component.status.unrecorded_members import successor
 
 
 def analyze(observation: Observation) -> Report:
     """The report about an observed cluster."""
     sides = sides_of(observation)
     cluster, rows = observation.cluster, _rows(observation, sides)
+    view = ClusterView(observation, rows, sides, situation_of(observation, rows))
     voters = [row for row in rows if row.observed.is_voter]
-    has_quorum = any(row.observed.healthy for row in voters)
     leaders = [row.name for row in rows if row.observed.is_leader]
     versions = [row.observed.cluster_version for row in rows if row.observed.cluster_version]
     names = {row.observed.listed.id: row.name for row in rows if row.observed.listed}
-    backups = newest_backups(observation.facts.values(), observation.time)
-    serving = next((row.name for row in voters if row.observed.healthy), "")
-    of_members = with_lost_writes(rows, member_findings(observation, rows))
-    findings = chain(
-        [_ADOPTING] if cluster.adopting else [],
-        cluster_findings(observation, rows, has_quorum=has_quorum),
-        with_mounts(rows, with_disks(rows, chain(cause_findings(rows), of_members))),
-        unrecorded_findings(observation, rows),
-        backup_findings(backups, observation.time, cluster.name, serving, unseen_voters(rows)),
-        future_findings(observation.inspected, observation.time, cluster.name, serving),
-        defrag_findings(rows),
-        zone_findings(cluster.zones, rows),
-    )
-    seen = list(with_unknowns(rows, findings))
-    situation = situation_of(observation, rows, seen)
-    if not cluster.missing:
-        restores = with_restores(observation, rows, seen)
-        found = with_unfinished(observation, rows, situation, restores)
-    elif Operation.DESTROY in situation.under_way:
-        found = with_unfinished(observation, rows, situation, with_mounts(rows, ()))
-    else:
-        key = _ADOPTING.key if cluster.adopting else "not-formed"
-        missing = (Finding(key, text, RUN_UPDATE, name) for name, text in cluster.missing)
-        found = chain(_not_inspected(observation, rows), with_mounts(rows, missing))
     healthy = {row.name for row in voters if row.observed.healthy}
     return Report(
         cluster,
         rows,
         len(voters),
         max((len(healthy.intersection(side.names)) for side in sides), default=len(healthy)),
-        has_quorum,
+        view.has_quorum,
         versions[0] if versions else "",
         leaders[0] if len(leaders) == 1 else "",
         tuple(
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(
-            with_split(
-                sides,
-                rows,
-                with_refusals(observation, admitted(situation, rows, causes_first(rows, found))),
-            )
-        ),
-        backups,
+        findings_of(view),
+        newest_backups(observation.facts.values(), observation.time),
         observation.status.alarms,
-        situation,
+        view.situation,
         unreliable_voters(rows),
         sides=sides,
     )
-
-
-def _not_inspected(observation: Observation, rows: tuple[Row, ...]) -> Iterator[Finding]:
-    for row in rows:
-        if isinstance(reason := observation.facts.get(row.name), str):
-            yield not_inspected(row, reason)
 
 
 def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
@@ -153,7 +97,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     rows += [
         row(entry.name or f"{entry.id:x}", None, entry, entry.client_url) for entry in unmatched
     ]
-    causes = [each for each in cause_findings(tuple(rows)) if each.is_cause]
+    causes = [each for each in diagnosed(tuple(rows)) if each.is_cause]
     ailing = {name for cause in causes for name in cause.explains}
     return tuple(replace(each, is_ailing=each.name in ailing) for each in rows)
 

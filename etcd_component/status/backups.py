@@ -6,9 +6,26 @@ from dataclasses import replace
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import ClusterView, Finding, Row
+
+BACKUP_OLD = FindingType(
+    "backup-old",
+    Section.DATABASE,
+    "A target has had [no backup](../operations/backup.md#when-backups-fail) for two intervals.",
+)
+BACKUP_UNVERIFIED = FindingType(
+    "backup-unverified",
+    Section.DATABASE,
+    "No backup was verified for two intervals of `verify_every` and a day.",
+)
+BACKUP_FAILED = FindingType(
+    "backup-failed",
+    Section.DATABASE,
+    "[Backups fail](../operations/backup.md#when-backups-fail). A single failure is a note.",
+)
 
 _BACKUP = Command("etcd-cluster backup")
 
@@ -49,14 +66,21 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
     )
 
 
-def backup_findings(
+def backup_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report on the backup targets, by the newest backups that any node knows."""
+    now, unseen = view.observation.time, unseen_voters(view.rows)
+    backups = newest_backups(view.observation.facts.values(), now)
+    return target_findings(backups, now, view.cluster.name, view.serving_voter, unseen)
+
+
+def target_findings(
     backups: Iterable[BackupFacts],
     now: float,
     cluster: str,
     voter: str = "",
     unseen: Sequence[str] = (),
 ) -> Iterator[Finding]:
-    """Findings about targets that fail, or whose newest or newest verified backup is too old.
+    """Report targets that fail, or whose newest or newest verified backup is too old.
 
     `voter` is an instance whose node can take a backup. For `unseen`, see `unseen_voters`.
     """
@@ -68,13 +92,13 @@ def backup_findings(
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {described_age(now - backup.taken)} old{doubt}" if backup.taken else none
             message = f"the newest backup in target {backup.target} {age}{reason}"
-            yield Finding("backup-old", message, Remedy("{look}", look=look, again=_BACKUP))
+            yield Finding(BACKUP_OLD, message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
                 f"no recent backup in target {backup.target} was verified by a restore"
                 f"{doubt}{reason}"
             )
-            yield Finding("backup-unverified", message, look)
+            yield Finding(BACKUP_UNVERIFIED, message, look)
         elif backup.failures:
             # One failure may be a restart of etcd, and the timer tries again within minutes.
             is_first = backup.failures == 1
@@ -85,7 +109,7 @@ def backup_findings(
                 look=look and look + "; ",
                 again=Command(f"etcd-node backup --cluster {cluster}", voter),
             )
-            yield Finding("backup-failed", message, remedy, note=is_first)
+            yield Finding(BACKUP_FAILED, message, remedy, note=is_first)
 
 
 def _find_error(backup: BackupFacts, cluster: str) -> Remedy:

@@ -1,15 +1,20 @@
-"""The findings for what the list of causes sees in the nodes' readings."""
+"""Turns the causes that the nodes' readings show into findings."""
 
 from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.status import links
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import ClusterView, Finding, Row
 
 
-def cause_findings(rows: tuple[Row, ...]) -> Iterator[Finding]:
-    """One finding for each cause."""
+def cause_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report the faults of machines and of the network."""
+    return diagnosed(view.rows)
+
+
+def diagnosed(rows: tuple[Row, ...]) -> Iterator[Finding]:
+    """Yield one finding for each cause. The view itself is built from these."""
     networks = links.networks(rows)
     nodes = {
         row.name: replace(row.facts.all_readings, network=networks[row.name])
@@ -20,7 +25,7 @@ def cause_findings(rows: tuple[Row, ...]) -> Iterator[Finding]:
         if cause.is_one_sided:
             continue
         yield Finding(
-            cause.key,
+            cause.type,
             cause.problem,
             cause.remedy,
             cause.member,

@@ -4,8 +4,25 @@ from collections.abc import Iterable, Iterator
 
 from etcd_component.advice.remedy import Action, Manual, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, DefragFacts
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import ClusterView, Finding, Row
+
+DEFRAG_TIMER = FindingType(
+    "defrag-timer",
+    Section.DATABASE,
+    "The rule or the timer of `etcd_defrag` is missing, changed or stopped. Raise `etcd_repair`.",
+    traits=Trait.INDEPENDENT_OF_DISK,
+    hidden_by=Condition.CHANGING_FILES,
+    needs=("unit", "defrag"),
+)
+DEFRAG_FAILED = FindingType(
+    "defrag-failed",
+    Section.DATABASE,
+    "The timer [leaves work undone](../operations/defrag.md); the message says why. For the first"
+    " 15 runs it is a note.",
+    traits=Trait.SYMPTOM,
+)
 
 _PATIENCE = 15
 """Runs, a minute apart, that an update or a backup may postpone."""
@@ -17,23 +34,21 @@ def newest(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
     return max(timers, key=lambda timer: timer[1].finished, default=None)
 
 
-def defrag_findings(rows: Iterable[Row]) -> Iterator[Finding]:
-    """Findings about timers that differ from the stack, or leave work undone."""
-    for row in rows:
+def defrag_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report timers that differ from the stack, or leave work undone."""
+    for row in view.rows:
         rule = row.declared.files.defrag if row.declared and row.declared.files else ""
         if not rule or row.facts is None or row.facts.stage == NO_CONFIGURATION:
             continue
         timer = next(iter(row.facts.defrag), None)
         if timer is None or timer.rule != rule:
             yield row.repairable(
-                "defrag-timer", Text("the rule of {etcd_defrag} is missing or was changed")
+                DEFRAG_TIMER, Text("the rule of {etcd_defrag} is missing or was changed")
             )
         elif not timer.is_scheduled:
-            yield row.repairable("defrag-timer", Text("the timer of {etcd_defrag} does not run"))
+            yield row.repairable(DEFRAG_TIMER, Text("the timer of {etcd_defrag} does not run"))
         elif timer.failures:
             is_new = timer.failures < _PATIENCE
             words = "find out what stops the defragmentation (see `etcd-cluster help defrag`): "
             look = Manual(Action.LOOK, words + timer.error.removesuffix("."), row.name)
-            yield Finding(
-                "defrag-failed", timer.error, Remedy("", look=look), row.name, note=is_new
-            )
+            yield Finding(DEFRAG_FAILED, timer.error, Remedy("", look=look), row.name, note=is_new)

@@ -1,55 +1,39 @@
-"""Findings about disks: one that is nearly full, and backups that outgrow theirs."""
+"""Finds disks that are nearly full, and backups that outgrow their disk."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.disks import ERRORS, FULL, HANGS, QUOTA, READ_ONLY
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
 from etcd_component.shared.space.disk import Disk, free_space, make_room_for_backups
 from etcd_component.shared.values.sizes import described_size
-from etcd_component.status.results import Finding, RemedyKind, Row
+from etcd_component.status.results import ClusterView, Finding, Row
 
-_UNUSABLE = {FULL, HANGS, ERRORS, READ_ONLY, QUOTA}
-_SYMPTOMS = {"unit-down", "data-broken", "no-answer", "not-healthy", "lag"}
-_OF_UNREADABLE = {"data-lost", "wiped", "cannot-restart", "backup-space"}
-"""A disk that cannot be read looks empty."""
-
-
-def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
-    """The warnings about space and the `others`, but for those that an unusable disk explains."""
-    findings = [
-        *(
-            each
-            for row in rows
-            if row.facts
-            for disk in row.facts.disks
-            for each in _findings(row, disk)
-        ),
-        *others,
-    ]
-    unusable = {finding.member for finding in findings if finding.key in _UNUSABLE}
-    unreadable = {finding.member for finding in findings if finding.key == ERRORS}
-    # Without a quorum, a member with a good disk waits for those that have none.
-    has_quorum = any(row.observed.healthy for row in rows)
-    waiting = {row.name for row in rows if unusable and not has_quorum and _only_waits(row)}
-    for finding in findings:
-        if finding.member in unreadable and finding.key in _OF_UNREADABLE:
-            continue
-        if finding.member in unusable | waiting and finding.key in _SYMPTOMS:
-            continue
-        # A repair has to write to that disk too.
-        is_moot = finding.kind == RemedyKind.REPAIR or finding.key == "disk-low"
-        if not (finding.member in unusable and is_moot):
-            yield finding
+DISK_LOW = FindingType(
+    "disk-low",
+    Section.DISKS,
+    "Less than a tenth of the data disk is free while etcd may need more, or less than the"
+    " database and 192 MiB.",
+    hidden_by=Condition.FAILED_DISK | Condition.MISSING_MOUNT,
+)
+BACKUP_SPACE = FindingType(
+    "backup-space",
+    Section.DATABASE,
+    "Local backups [will outgrow their disk](../operations/backup.md#when-a-disk-is-too-small).",
+    hidden_by=Condition.UNREADABLE_DISK | Condition.MISSING_MOUNT,
+)
 
 
-def _only_waits(row: Row) -> bool:
-    return row.is_waiting or (row.facts is not None and row.facts.unit == "active")
+def space_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report disks that are nearly full, or too small for the planned backups."""
+    for row in view.rows:
+        for disk in row.facts.disks if row.facts else ():
+            yield from _findings(row, disk)
 
 
 def _findings(row: Row, disk: Disk) -> Iterator[Finding]:
     if disk.data and disk.free < disk.comfortable:
         problem = Text("its data disk is nearly full: {disk}", disk=disk)
-        yield Finding("disk-low", problem, free_space(disk, row.name), row.name)
+        yield Finding(DISK_LOW, problem, free_space(disk, row.name), row.name)
     if disk.backups and disk.backups.planned > disk.backup_room:
         problem = Text(
             "its backups grow to {planned}, but may take only {room} of the disk {disk}, and then"
@@ -58,4 +42,4 @@ def _findings(row: Row, disk: Disk) -> Iterator[Finding]:
             room=described_size(disk.backup_room),
             disk=disk,
         )
-        yield Finding("backup-space", problem, make_room_for_backups(disk, row.name), row.name)
+        yield Finding(BACKUP_SPACE, problem, make_room_for_backups(disk, row.name), row.name)

@@ -3,40 +3,16 @@
 import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from enum import IntEnum, auto
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
+from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
+from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.desired import DesiredCluster
-from etcd_component.status.restore_findings import TWO_CLUSTERS
 from etcd_component.status.results import Finding, RemedyKind, Report
-from etcd_component.status.split_findings import SPLIT_BRAIN, steps_to_keep
-from etcd_component.status.start_findings import CANNOT_RESTART
-from etcd_component.status.symptoms import OUTAGES
-from etcd_component.status.unfinished import key_of
-
-_UNFINISHED = frozenset(map(key_of, Operation))
-
-
-class _Urgency(IntEnum):
-    """The order in which problems are fixed. An earlier one can make a later cure fail."""
-
-    SPLIT_BRAIN = auto()
-    SILENT_MAJORITY = auto()
-    """No cure on the other machines can bring the quorum back."""
-    CAUSE = auto()
-    ALARM = auto()
-    SILENT_MACHINE = auto()
-    CANNOT_RESTART = auto()
-    """An unfinished update may be waiting for the restart of that member."""
-    UNFINISHED = auto()
-    OUTAGE = auto()
-    OBSTACLE = auto()
-    """The table holds the cure back, and the steps only clear its way."""
-    UNEXPLAINED_OUTAGE = auto()
-    OTHER = auto()
-    UNEXPLAINED = auto()
+from etcd_component.status.silence import NO_ANSWER, NOT_INSPECTED
+from etcd_component.status.split_findings import steps_to_keep
 
 
 def steps_of(report: Report) -> tuple[Step, ...]:
@@ -45,7 +21,7 @@ def steps_of(report: Report) -> tuple[Step, ...]:
     if problems:
         steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
         steps = [*_checks_before(steps, report), *steps]
-    elif other_ways := [each.way_back.steps for each in report.findings if each.way_back]:
+    elif other_ways := [each.alternative.steps for each in report.findings if each.alternative]:
         steps = list(other_ways[0])
     else:
         steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
@@ -58,35 +34,35 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
     return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
 
 
-def _urgency(finding: Finding, report: Report) -> _Urgency:
-    key, has_cure = finding.key, bool(finding.steps)
+def _urgency(finding: Finding, report: Report) -> Urgency:
+    has_cure = bool(finding.steps)
     if finding.is_held_back:
         # A repair would start a stopped member too, but its update may be refused after that.
         if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
-            return _Urgency.UNFINISHED
-        return _Urgency.OBSTACLE if has_cure else _Urgency.UNEXPLAINED
+            return Urgency.UNFINISHED
+        return Urgency.OBSTACLE if has_cure else Urgency.UNEXPLAINED
     # Drift may be why a member fails, so it is repaired before anything is investigated.
     unhealthy = {row.name for row in report.rows if not row.observed.healthy}
-    is_outage = key in OUTAGES or (
+    is_outage = Trait.OUTAGE in finding.type.traits or (
         finding.member in unhealthy and finding.kind is RemedyKind.REPAIR
     )
-    if key == "cut-off" and not finding.trouble and Operation.MOVE in report.situation.under_way:
-        return _Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
-    is_silent = key == "no-answer" and has_cure and _is_silent(finding.member, report)
+    if (
+        finding.type is CUT_OFF
+        and not finding.trouble
+        and Operation.MOVE in report.situation.under_way
+    ):
+        return Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
+    is_silent = finding.type is NO_ANSWER and has_cure and _is_silent(finding.member, report)
     present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
-        _Urgency.SPLIT_BRAIN: key in {SPLIT_BRAIN, TWO_CLUSTERS, "former-member"},
-        _Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
-        _Urgency.CAUSE: finding.is_cause or key == "other-member",
-        _Urgency.ALARM: key == "alarm",
-        _Urgency.SILENT_MACHINE: is_silent,
-        _Urgency.CANNOT_RESTART: key == CANNOT_RESTART,
-        _Urgency.UNFINISHED: key in _UNFINISHED,
-        _Urgency.OUTAGE: is_outage and has_cure,
-        _Urgency.UNEXPLAINED_OUTAGE: is_outage or key == "no-list",
-        _Urgency.OTHER: has_cure,
+        Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
+        Urgency.CAUSE: finding.is_cause,
+        Urgency.SILENT_MACHINE: is_silent,
+        Urgency.OUTAGE: is_outage and has_cure,
+        Urgency.UNEXPLAINED_OUTAGE: is_outage,
+        Urgency.OTHER: has_cure,
     }
-    return next((urgency for urgency in applies if applies[urgency]), _Urgency.UNEXPLAINED)
+    return min([finding.type.urgency, *(urgency for urgency in applies if applies[urgency])])
 
 
 def _is_on_node(step: Step) -> bool:
@@ -96,7 +72,7 @@ def _is_on_node(step: Step) -> bool:
 def _is_silent(member: str, report: Report) -> bool:
     """Whether SSH has failed too. During a move, it may have tried the former address."""
     has_failed = any(
-        (each.key, each.member) == ("not-inspected", member) for each in report.findings
+        each.type is NOT_INSPECTED and each.member == member for each in report.findings
     )
     return has_failed and Operation.MOVE not in report.situation.under_way
 
@@ -127,18 +103,18 @@ def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
     return _unique(
         step
         for each in report.findings
-        if each.key == "not-inspected" or (_is_unexplained(each) and not edited)
+        if each.type is NOT_INSPECTED or (_is_unexplained(each) and not edited)
         if is_on_all or each.member in edited
         for step in each.own_steps
     )
 
 
 def _is_unexplained(finding: Finding) -> bool:
-    return finding.key in OUTAGES and not (finding.steps or finding.is_cause)
+    return Trait.OUTAGE in finding.type.traits and not (finding.steps or finding.is_cause)
 
 
-def _shape(finding: Finding) -> tuple[str, list[Action | type]]:
-    return finding.key, [
+def _shape(finding: Finding) -> tuple[FindingType, list[Action | type]]:
+    return finding.type, [
         step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
     ]
 

@@ -12,16 +12,16 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import deprecated
 from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
 from etcd_component.status import defrag, fix, fix_text, split_findings, zones
 from etcd_component.status.backups import unseen_voters
-from etcd_component.status.node_findings import DEPENDENT_UNIT
-from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
+from etcd_component.status.restore_findings import TWO_CLUSTERS
 from etcd_component.status.results import ExitStatus, Finding, Report, Row
-from etcd_component.status.unfinished import key_of
+from etcd_component.status.unfinished import UNFINISHED
 
 _COLUMNS = (
     "member",
@@ -97,9 +97,9 @@ def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str
 
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
-    """All machines usually have the same dependent unit, so its long note is printed once."""
+    """Merge the equal findings of several members, if their type asks for that."""
     for finding in findings:
-        if finding.key != DEPENDENT_UNIT:
+        if Trait.PRINTED_ONCE not in finding.type.traits:
             yield finding
             continue
         members = [
@@ -119,13 +119,13 @@ def verdict(report: Report) -> str:
         return "NOT FORMED. No `pulumi up` has completed the bootstrap"
     if report.sides:
         return f"SPLIT BRAIN. The members form {len(report.sides)} sides that may each have writes"
-    keys = {finding.key for finding in report.findings}
-    if TWO_CLUSTERS in keys:
+    types = {finding.type for finding in report.findings}
+    if TWO_CLUSTERS in types:
         return "TWO CLUSTERS. Members from before a restore take writes too"
-    if UNFINISHED in keys:
+    if UNFINISHED[Operation.RESTORE] in types:
         return f"RESTORE UNFINISHED. {_health(report)}"
-    problems = {finding.key for finding in report.findings if not finding.note}
-    unfinished = [operation.noun for operation in Operation if key_of(operation) in problems]
+    problems = {finding.type for finding in report.findings if not finding.note}
+    unfinished = [operation.noun for operation in Operation if UNFINISHED[operation] in problems]
     return _health(report) + (f"; unfinished: {', '.join(unfinished)}" if unfinished else "")
 
 

@@ -3,26 +3,31 @@
 A deletion is advised only if the clocks of both the node and this machine say so.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
 from etcd_component.shared.backups import future
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.protocol.facts import BackupFacts, Facts
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.shared.values.times import how_old, is_ahead
-from etcd_component.status.results import Finding
+from etcd_component.status.results import ClusterView, Finding
 
-_KEY = "backup-future"
+BACKUP_FUTURE = FindingType(
+    "backup-future",
+    Section.DATABASE,
+    "A backup is [dated in the future](../operations/backup.md#backups-dated-in-the-future).",
+)
+
 _KEEP = by_hand(Action.REFER, "keep every backup until the cluster serves again")
 
 
-def future_findings(
-    nodes: Mapping[str, Facts], now: float, cluster: str, voter: str
-) -> Iterator[Finding]:
-    """`nodes` are by instance. `voter` can take a backup; it is empty without a quorum."""
-    take = f"etcd-node backup --cluster {cluster}"
+def future_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report backups that are dated in the future. Without a quorum, advise no deletion."""
+    now, voter = view.observation.time, view.serving_voter
+    take = f"etcd-node backup --cluster {view.cluster.name}"
     shared: dict[str, list[BackupFacts]] = {}
-    for name, facts in nodes.items():
+    for name, facts in view.observation.inspected.items():
         for target in facts.backups:
             if target.directory and (names := _confirmed([target], now)):
                 remedy = Remedy(
@@ -31,7 +36,7 @@ def future_findings(
                     remove=future.removal(names, target.target, target.directory, name),
                 )
                 yield Finding(
-                    _KEY, _problem(target.target, names), remedy if voter else _KEEP, name
+                    BACKUP_FUTURE, _problem(target.target, names), remedy if voter else _KEEP, name
                 )
             elif is_ahead(target.taken, now):
                 yield _wrong_clock(name, target, now, take)
@@ -46,7 +51,7 @@ def future_findings(
                 remove=future.removal(names, f"the backup target {place}"),
                 take=Command(take, voter),
             )
-            yield Finding(_KEY, _problem(place, names), remedy if voter else _KEEP)
+            yield Finding(BACKUP_FUTURE, _problem(place, names), remedy if voter else _KEEP)
 
 
 def _confirmed(views: list[BackupFacts], now: float) -> list[str]:
@@ -68,4 +73,4 @@ def _wrong_clock(name: str, target: BackupFacts, now: float, take: str) -> Findi
         clocks=Manual(Action.SET_CLOCK, f"correct the clocks of {name} and of this machine", name),
         take=Command(take, name),
     )
-    return Finding(_KEY, problem, remedy.as_partial(), name)
+    return Finding(BACKUP_FUTURE, problem, remedy.as_partial(), name)

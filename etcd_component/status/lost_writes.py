@@ -1,22 +1,32 @@
-"""Findings about members that hold acknowledged writes which the others lost."""
+"""Finds members that hold acknowledged writes which the others lost."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from etcd_component.etcd_api.quorum import may_remove
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, overwritten
 from etcd_component.status.rejoin_findings import rejoin_finding
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import ClusterView, Finding, Row
 
-_KEY = "writes-only-here"
-_SYMPTOMS = {"data-broken", "unit-down"}
+WRITES_ONLY_HERE = FindingType(
+    "writes-only-here",
+    Section.REJOIN,
+    "The member holds acknowledged writes that the others lost, because one of them was rolled"
+    " back. There are two signs of that. Either the member never becomes ready, and in a young"
+    " cluster makes every leader crash. Or the checksum of its data differs from the majority's;"
+    " the status compares checksums for databases of up to 256 MiB. After the rejoin,"
+    " `member.before-rejoin-...` is the only copy of those writes.",
+    traits=Trait.OUTAGE,
+)
+
 _LEADER_CRASH = "need non-empty snapshot"
 """Raft's panic in a leader without a snapshot, whose follower is ahead of it."""
 
 
-def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
-    """The findings about such members, then the `others` that are not merely their symptoms."""
-    ahead = {row.name: evidence for row in rows if (evidence := _evidence(row, rows))}
-    crashed = crashed_leaders(rows)
+def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report each member that has writes which the others lost."""
+    rows = view.rows
+    ahead, crashed = members_ahead(rows), crashed_leaders(rows)
     voters = [row for row in rows if row.observed.is_voter]
     able = [
         row
@@ -33,17 +43,19 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
-            yield row.rejoinable(_KEY, problem, "let it join again; " + ONLY_COPY)
+            yield row.rejoinable(WRITES_ONLY_HERE, problem, "let it join again; " + ONLY_COPY)
         else:
-            yield rejoin_finding(_KEY, problem, row, rows, ONLY_COPY)
-    for finding in others:
-        if finding.key not in _SYMPTOMS or finding.member not in {*ahead, *crashed}:
-            yield finding
+            yield rejoin_finding(WRITES_ONLY_HERE, problem, row, rows, ONLY_COPY)
+
+
+def members_ahead(rows: tuple[Row, ...]) -> dict[str, str]:
+    """Return the evidence for each member that has writes which the others lost."""
+    return {row.name: evidence for row in rows if (evidence := _evidence(row, rows))}
 
 
 def crashed_leaders(rows: tuple[Row, ...]) -> set[str]:
     """The members that crash only because another one is ahead of them."""
-    if not any(_evidence(row, rows) for row in rows):
+    if not members_ahead(rows):
         return set()
     return {row.name for row in rows if row.facts and _LEADER_CRASH in row.facts.crash}
 

@@ -1,40 +1,37 @@
-"""Findings about mounts: a disk that is missing, and data that a mount hides."""
+"""Finds disks that are not mounted, and data that a mount hides."""
 
 import shlex
-from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from collections.abc import Iterator
 
-from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
 from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import utc
-from etcd_component.status.results import Finding, RemedyKind, Row
+from etcd_component.status.results import ClusterView, Finding, Row
 
-_SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}
-_LOSSES = {"data-lost", "data-broken", "wiped", "cannot-restart"}
-_BY_UPDATE = {RemedyKind.REPAIR, RemedyKind.REJOIN}
+NOT_MOUNTED = FindingType(
+    "not-mounted",
+    Section.DISKS,
+    "A disk of the member's data, configuration or programs [is not mounted](../plan/disks.md).",
+    traits=Trait.OUTAGE,
+)
+HIDDEN_DATA = FindingType(
+    "hidden-data",
+    Section.DISKS,
+    "A mount [hides a member's data](../plan/disks.md#data-under-a-mount). It is a note if that"
+    " is a copy of the same member.",
+)
 
 
-def with_mounts(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
-    """The findings about mounts, then the `others` that a missing disk does not explain."""
-    missing = {row.name: disk for row in rows if row.facts and (disk := row.facts.missing_disk)}
-    for name, disk in missing.items():
-        remedy = Remedy("{fix}; then check again", fix=disk.fix(name))
-        yield Finding("not-mounted", disk.problem, remedy, name, explains=(name,))
-    for row in rows:
+def mount_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report disks that are not mounted, then data that a mount hides."""
+    for row in view.rows:
+        if row.facts and (disk := row.facts.missing_disk):
+            remedy = Remedy("{fix}; then check again", fix=disk.fix(row.name))
+            yield Finding(NOT_MOUNTED, disk.problem, remedy, row.name, explains=(row.name,))
+    for row in view.rows:
         yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
-    voters = [row.name for row in rows if row.observed.is_voter and row.name in missing]
-    has_quorum = any(row.observed.healthy for row in rows)
-    for finding in others:
-        if finding.member in missing:
-            if finding.key not in _SYMPTOMS | _LOSSES and finding.kind not in _BY_UPDATE:
-                yield finding
-        elif voters and not has_quorum and finding.key in _LOSSES:
-            # Its own advice would be a restore, although the missing disks have the data.
-            rejoin = finding.remedy if finding.kind is RemedyKind.REJOIN else NO_REMEDY
-            yield replace(finding, remedy=Remedy("{mount}", mount=mount_first(voters), then=rejoin))
-        else:
-            yield finding
 
 
 def mount_first(members: list[str]) -> Remedy:
@@ -60,4 +57,4 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
         copy=copy,
         keep=Manual(Action.DECIDE, "decide which data to keep (see `etcd-cluster help disks`)"),
     )
-    return Finding("hidden-data", problem, remedy, row.name, note=data.is_same_member)
+    return Finding(HIDDEN_DATA, problem, remedy, row.name, note=data.is_same_member)

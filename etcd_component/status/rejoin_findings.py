@@ -3,6 +3,7 @@
 from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual, Remedy
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.diagnosis.finding_type import FindingType
 from etcd_component.shared.members.version import is_change, without_member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
@@ -21,7 +22,7 @@ _RESTORE = Remedy(
 
 
 def rejoin_finding(
-    key: str,
+    type_: FindingType,
     problem: str,
     row: Row,
     rows: tuple[Row, ...],
@@ -37,8 +38,8 @@ def rejoin_finding(
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
         if first := _for_version(row, voters):
-            return Finding(key, problem, first, row.name)
-        return row.rejoinable(key, problem, "remove it and let it join again; " + kept)
+            return Finding(type_, problem, first, row.name)
+        return row.rejoinable(type_, problem, "remove it and let it join again; " + kept)
     if len(voters) == 1:
         fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
     else:
@@ -48,7 +49,7 @@ def rejoin_finding(
             healthy=healthy,
             first=_without_quorum([voter for voter in voters if voter is not row], needed),
         )
-    return Finding(key, problem, fix, row.name)
+    return Finding(type_, problem, fix, row.name)
 
 
 def _without_quorum(others: list[Row], needed: int) -> Remedy:

@@ -1,46 +1,53 @@
-"""Findings about restores: an unfinished one, and members that still have the former data."""
+"""Finds an unfinished restore, and members that still have the former data."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Change, Command, Edit, Remedy
 from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE
-from etcd_component.status.results import Finding, Observation, RemedyKind, Row
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.results import ClusterView, Finding, Observation
+from etcd_component.status.unfinished import UNFINISHED
 
-TWO_CLUSTERS = "two-clusters"
-UNFINISHED = "restore-unfinished"
-_OF_ANY_RESTORE = {"not-finished", "not-joined", "data-lost", "wiped", "unknown-member", "no-list"}
-"""Findings that the steps of a restore cause, or that it is about to fix."""
+MISSED_RESTORE = FindingType(
+    "missed-restore",
+    Section.REJOIN,
+    "The member has data from before the last restore.",
+    traits=Trait.OUTAGE,
+)
+TWO_CLUSTERS = FindingType(
+    "two-clusters",
+    Section.MEMBERS,
+    "Members from before a restore run with a leader. Stop them now:"
+    " [fencing](../emergencies/fencing.md).",
+    urgency=Urgency.SPLIT_BRAIN,
+)
+FORMER_MEMBER = FindingType(
+    "former-member",
+    Section.MEMBERS,
+    "Members from before a restore run without a leader. Stop them now:"
+    " [fencing](../emergencies/fencing.md).",
+    urgency=Urgency.SPLIT_BRAIN,
+)
 
 
-def with_restores(
-    observation: Observation, rows: tuple[Row, ...], others: Iterable[Finding]
-) -> Iterator[Finding]:
-    """The findings about restores, then the `others` whose advice holds in spite of them."""
-    cluster = observation.cluster
-    if cluster.restoring:
-        yield from _former_cluster(observation, [])
+def restore_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report an unfinished restore, and members that still have the former data."""
+    observation = view.observation
+    if view.cluster.restoring:
+        yield from former_cluster(observation, [])
         yield _unfinished(observation)
-        yield from (
-            finding
-            for finding in others
-            if finding.kind not in {RemedyKind.REPAIR, RemedyKind.REJOIN}
-            and finding.key not in _OF_ANY_RESTORE
-        )
         return
     missed = missed_restore(observation)
-    split = list(_former_cluster(observation, missed))
-    yield from split
+    yield from former_cluster(observation, missed)
     problem = "the cluster was restored without it, and it still has the former data"
     effect = "let it join the restored cluster; a copy of its data is kept"
-    for row in rows:
+    for row in view.rows:
         if row.declared and row.name in missed:
-            yield row.rejoinable("missed-restore", problem, effect)
-    # With declared members on both sides, the member list may be that of the former cluster.
-    if not (missed and split):
-        yield from (finding for finding in others if finding.member not in missed)
+            yield row.rejoinable(MISSED_RESTORE, problem, effect)
 
 
 def _unfinished(observation: Observation) -> Finding:
@@ -50,15 +57,15 @@ def _unfinished(observation: Observation) -> Finding:
     if stopped:
         problem += f", and has stopped {join_words(stopped)}"
     remedy = Remedy("run {up} to finish it, and start no member by hand", up=UP)
-    way_back = NO_REMEDY
+    alternative = NO_REMEDY
     is_all_seen = len(nodes) == len(observation.cluster.members)
     if is_all_seen and all(facts.restored < number for facts in nodes.values()):
-        way_back = Remedy(
+        alternative = Remedy(
             "to go on with the former data instead, delete {restore} first",
             restore=Edit("etcd_restore", Change.DELETE),
             up=UP,
         )
-    return Finding(UNFINISHED, problem, remedy, way_back=way_back)
+    return Finding(UNFINISHED[Operation.RESTORE], problem, remedy, alternative=alternative)
 
 
 def missed_restore(observation: Observation) -> list[str]:
@@ -71,7 +78,8 @@ def missed_restore(observation: Observation) -> list[str]:
     ]
 
 
-def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
+def former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
+    """Report members that run with the data from before a restore."""
     listed = {member.id for member in observation.status.members or ()}
     running = [
         (old.name, old.client_url, status)
@@ -103,7 +111,7 @@ def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Fin
         )
     else:
         yield Finding(
-            "former-member",
+            FORMER_MEMBER,
             f"etcd runs with the data from before the restore on {where}, and takes writes if"
             " it regains its quorum",
             fix,

@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Re
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
+from etcd_component.shared.diagnosis.finding_type import FindingType
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.members.sides import Side
@@ -50,8 +51,7 @@ RUN_UPDATE = Remedy("", up=UP)
 class Finding:
     """A health problem, or drift from the stack."""
 
-    key: str
-    """For programs; documented and stable."""
+    type: FindingType
     problem: str
     remedy: Remedy = NO_REMEDY
     """It is apart from the problem, because a situation may not admit it."""
@@ -61,8 +61,8 @@ class Finding:
     """Lines of a file: `-` as in the stack, `+` as on the node."""
     note: bool = False
     """Whether it is information only, and no problem."""
-    way_back: Remedy = NO_REMEDY
-    """Of a half-done operation: the remedy that ends it in the other direction."""
+    alternative: Remedy = NO_REMEDY
+    """This remedy ends a half-done operation in the other direction."""
     separator: str = "; "
     """What stands between the problem and the words of the remedy."""
     explains: tuple[str, ...] = ()
@@ -73,6 +73,11 @@ class Finding:
     """Whether the table has replaced its remedy by one that clears the way for it."""
 
     @property
+    def key(self) -> str:
+        """Programs know the finding by this name. Our own code reads `type` instead."""
+        return self.type.key
+
+    @property
     def is_cause(self) -> bool:
         """Whether it is a fault of a machine or the network, from which other findings follow."""
         return bool(self.explains or self.trouble) and not self.note
@@ -80,7 +85,7 @@ class Finding:
     @property
     def message(self) -> str:
         """The problem, and what to do."""
-        words = self.remedy.otherwise(self.way_back)
+        words = self.remedy.otherwise(self.alternative)
         return self.problem + self.separator + words if words else self.problem
 
     @property
@@ -160,9 +165,9 @@ class Row:
         """The name of the member."""
         return self.observed.name
 
-    def repairable(self, key: str, message: str, diff: tuple[str, ...] = ()) -> Finding:
+    def repairable(self, type_: FindingType, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """A finding about this member that `etcd_repair` fixes."""
-        return Finding(key, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
+        return Finding(type_, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
 
     @property
     def next_repair(self) -> Edit:
@@ -180,12 +185,12 @@ class Row:
         )
         return Edit("etcd_rejoin", used + 1, self.name)
 
-    def rejoinable(self, key: str, problem: str, effect: str) -> Finding:
+    def rejoinable(self, type_: FindingType, problem: str, effect: str) -> Finding:
         """A finding about this member that `etcd_rejoin` fixes; `effect` follows "to"."""
         remedy = Remedy(
             "raise {etcd_rejoin} to {effect}", effect=effect, rejoin=self.next_rejoin, up=UP
         )
-        return Finding(key, problem, remedy, self.name)
+        return Finding(type_, problem, remedy, self.name)
 
     @property
     def start_machine(self) -> Manual:
@@ -278,6 +283,40 @@ class Row:
         if self.is_handed_back:
             return frozenset({Operation.HAND_BACK})
         return frozenset(map(Operation, self.facts.under_way if self.facts else ()))
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterView:
+    """Each function that finds things gets this view of an observed cluster."""
+
+    observation: Observation
+    rows: tuple[Row, ...]
+    sides: tuple[Side, ...] = ()
+    """A split brain has two or more sides, and an intact cluster has none."""
+    situation: Situation = Situation()  # noqa: RUF009 - it is frozen
+    findings: tuple[Finding, ...] = ()
+    """The earlier stages have found these, and no filter has hidden them."""
+
+    @property
+    def cluster(self) -> DesiredCluster:
+        """Return what the stack declares."""
+        return self.observation.cluster
+
+    @property
+    def serving_voter(self) -> str:
+        """Return the name of a voter that reads through a quorum, or an empty text."""
+        voters = (row for row in self.rows if row.observed.is_voter)
+        return next((row.name for row in voters if row.observed.healthy), "")
+
+    @property
+    def has_quorum(self) -> bool:
+        """Return whether any voter reads through a quorum."""
+        return bool(self.serving_voter)
+
+    @property
+    def is_being_destroyed(self) -> bool:
+        """Return whether a destroy has begun."""
+        return Operation.DESTROY in self.situation.under_way
 
 
 @dataclass(frozen=True, slots=True)

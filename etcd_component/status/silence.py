@@ -1,7 +1,20 @@
 """Findings about a member or a node that does not answer. Pure."""
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.status.results import Finding, Row
+
+NO_ANSWER = FindingType(
+    "no-answer",
+    Section.MEMBERS,
+    "The member is [unreachable](../emergencies/dead-machine.md#a-node-is-away). If etcd is"
+    " running, check the firewall.",
+    traits=Trait.OUTAGE | Trait.SYMPTOM | Trait.NOT_IN_PREVIEW,
+    hidden_by=Condition.FAILED_DISK | Condition.FAILED_PEER_DISK | Condition.MISSING_MOUNT,
+)
+NOT_INSPECTED = FindingType(
+    "not-inspected", Section.MEMBERS, "The member's node could not be inspected over SSH."
+)
 
 _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")
 """After a cut, TCP may wait that long before it sends again on an old connection."""
@@ -38,7 +51,7 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
             " (see `etcd-cluster help dead-machine`)",
             start=Manual(Action.START_MACHINE, words, row.name),
         )
-    return Finding("no-answer", f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
+    return Finding(NO_ANSWER, f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
 
 
 def not_inspected(row: Row, ssh_error: str) -> Finding:
@@ -49,7 +62,7 @@ def not_inspected(row: Row, ssh_error: str) -> Finding:
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)
     problem = row.ssh_failure.problem if row.ssh_failure else ssh_error
-    return Finding("not-inspected", "node not inspected: " + problem, remedy, row.name)
+    return Finding(NOT_INSPECTED, "node not inspected: " + problem, remedy, row.name)
 
 
 def _mend_login(row: Row, ssh_error: str) -> Remedy:

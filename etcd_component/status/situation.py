@@ -1,6 +1,6 @@
 """The situation of an observed cluster, and the advice that the table admits in it. Pure."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Edit, Manual, Remedy, by_hand
@@ -8,6 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     Operation,
@@ -15,22 +16,25 @@ from etcd_component.shared.operations.operations import (
     Trouble,
     quorum_troubles,
 )
+from etcd_component.status.cause_findings import diagnosed
+from etcd_component.status.explained_by_fault import hide_by_missing_mounts
 from etcd_component.status.lost_writes import crashed_leaders
 from etcd_component.status.mount_findings import mount_first
-from etcd_component.status.results import Finding, Observation, RemedyKind, Row
-from etcd_component.status.symptoms import OUTAGES, SEE_CAUSE
+from etcd_component.status.node_findings import NOT_FINISHED
+from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind, Row
+from etcd_component.status.symptoms import SEE_CAUSE
 
 _FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_DISK})
-_REPAIRED_BY_RESTART = frozenset({"restart-pending", "version-running"})
 
 
-def situation_of(
-    observation: Observation, rows: tuple[Row, ...], findings: Iterable[Finding]
-) -> Situation:
+def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
     """What the state and the nodes show to be under way, and what ails the cluster."""
     recorded = observation.cluster.situation
     troubles = set(_of_quorum(rows, lambda row: row.is_up))
-    troubles |= {each.trouble for each in findings if each.is_cause and each.trouble}
+    causes = ClusterView(observation, rows, findings=tuple(diagnosed(rows)))
+    troubles |= {
+        each.trouble for each in hide_by_missing_mounts(causes) if each.is_cause and each.trouble
+    }
     if any(alarm.kind == NOSPACE for alarm in observation.status.alarms):
         # Only a compaction tells live data from history.
         troubles.add(Trouble.NOSPACE_HISTORY)
@@ -86,11 +90,9 @@ def _is_stopped(row: Row) -> bool:
     return is_sound and files is not None and not files.rolled_out
 
 
-def admitted(
-    situation: Situation, rows: tuple[Row, ...], findings: Iterable[Finding]
-) -> Iterator[Finding]:
-    """The findings, with the table's remedy in place of advice that it does not admit now."""
-    findings = list(findings)
+def admitted(view: ClusterView) -> Iterator[Finding]:
+    """Replace advice that the table does not admit now with the table's own remedy."""
+    situation, rows, findings = view.situation, view.rows, list(view.findings)
     rulings = [_ruling_for(each, situation, rows, findings) for each in findings]
     curable = [
         each
@@ -104,7 +106,7 @@ def admitted(
             continue
         is_repeated = ruling.remedy in said
         said.add(ruling.remedy)
-        if is_repeated and finding.key == "not-finished":
+        if is_repeated and finding.type is NOT_FINISHED:
             continue  # The finding about the whole update has said it.
         first, *others = ruling.ways
         if (exact := _by_evidence(first, rows, curable)) is not None:
@@ -119,9 +121,11 @@ def admitted(
         else:
             remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
             remedy = remedy.otherwise(*("or " + way for way in others))
-        # The way back is an update too, which would meet the same cause.
-        way_back = NO_REMEDY if first is SEE_CAUSE else finding.way_back
-        yield replace(finding, remedy=remedy.as_partial(), way_back=way_back, is_held_back=True)
+        # The alternative is an update too, which would meet the same cause.
+        alternative = NO_REMEDY if first is SEE_CAUSE else finding.alternative
+        yield replace(
+            finding, remedy=remedy.as_partial(), alternative=alternative, is_held_back=True
+        )
 
 
 def _ruling_for(
@@ -136,7 +140,7 @@ def _ruling_for(
             # The table has no rule for this edit, but for the update that applies it.
             return ruling_on(Remedy("", then=then), situation, rows)
     ruling = ruling_on(finding.remedy, situation, rows)
-    if ruling.is_refused or finding.key not in _REPAIRED_BY_RESTART:
+    if ruling.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:
         return ruling
     # The same update first brings back the members that it repairs or lets rejoin.
     back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
@@ -173,7 +177,9 @@ def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
     if any(row.name in each.explains for row in down for each in curable if each.is_cause):
         return SEE_CAUSE
     advised = {
-        each.member for each in curable if each.key in OUTAGES or each.kind is RemedyKind.REPAIR
+        each.member
+        for each in curable
+        if Trait.OUTAGE in each.type.traits or each.kind is RemedyKind.REPAIR
     }
     if names := [row.name for row in down if row.name in advised]:
         return by_hand(Action.REFER, f"first follow the advice for {join_words(names)}")

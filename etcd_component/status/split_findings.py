@@ -1,22 +1,27 @@
-"""The finding about a split brain, and the steps that keep each of its sides. Pure."""
+"""Reports a split brain, and lists the steps that keep each of its sides. Pure."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 
-from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Command, Edit, Manual, Remedy, Step
+from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Remedy, Step
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.sides import Side
-from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.values.parsing import value_in
-from etcd_component.status.results import Finding, Report, Row
-from etcd_component.status.symptoms import SEE_CAUSE
+from etcd_component.status.results import ClusterView, Finding, Report, Row
 
-SPLIT_BRAIN = "split-brain"
+SPLIT_BRAIN = FindingType(
+    "split-brain",
+    Section.MEMBERS,
+    "The members form sides that may each have writes. [Choose the one to"
+    " keep](../emergencies/split-brain.md).",
+    urgency=Urgency.SPLIT_BRAIN,
+)
+
 _CHOOSE = Remedy(
     "see `etcd-cluster help split-brain`",
     choose=Manual(
@@ -28,18 +33,11 @@ _CHOOSE = Remedy(
 )
 
 
-def with_split(
-    found: Sequence[Side], rows: tuple[Row, ...], others: Iterable[Finding]
-) -> Iterator[Finding]:
-    """That finding, then the `others` without their advice, which would choose a side unasked."""
-    if not found:
-        yield from others
-        return
-    states = "; ".join(_state(side, rows) for side in found)
-    yield Finding(SPLIT_BRAIN, f"{sides.in_a_clause(found)}. {states}", _CHOOSE)
-    for finding in others:
-        is_neutral = finding.note or finding.trouble in {Trouble.DISK_FULL, Trouble.SLOW_DISK}
-        yield finding if is_neutral else replace(finding, remedy=SEE_CAUSE, way_back=NO_REMEDY)
+def split_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report a split brain, with the state of each side."""
+    if view.sides:
+        states = "; ".join(_state(side, view.rows) for side in view.sides)
+        yield Finding(SPLIT_BRAIN, f"{sides.in_a_clause(view.sides)}. {states}", _CHOOSE)
 
 
 def serves(side: Side, rows: Iterable[Row]) -> bool:

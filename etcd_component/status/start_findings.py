@@ -5,13 +5,30 @@ from collections.abc import Iterator, Sequence
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual, Remedy, by_hand
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.members import next_start
 from etcd_component.shared.members.next_start import Obstacle, described
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Row
 
-CANNOT_RESTART = "cannot-restart"
+CANNOT_RESTART = FindingType(
+    "cannot-restart",
+    Section.REJOIN,
+    "etcd runs, but lacks something that its next start needs: its WAL, database or snapshot"
+    " file, its program, keys, user or address, or a permission. No update restarts it. If data is"
+    " missing, take a backup before anything stops it. Flipped bits inside a file are not found.",
+    traits=Trait.MAY_ADVISE_RESTORE,
+    hidden_by=Condition.UNREADABLE_DISK | Condition.MISSING_MOUNT,
+    urgency=Urgency.CANNOT_RESTART,
+)
+
 _RESTORE = Remedy(
     "restore that backup",
     choose=Manual(

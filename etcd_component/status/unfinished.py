@@ -1,6 +1,6 @@
-"""Findings about operations that are half done, which replace the drift that they explain."""
+"""Finds half-done operations, and says how to finish or undo them."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import (
@@ -17,28 +17,28 @@ from etcd_component.advice.remedy import (
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan import erased_members
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
+from etcd_component.status.corrections import correction
 from etcd_component.status.desired import DesiredCluster
-from etcd_component.status.refused_edits import correction
-from etcd_component.status.results import Finding, Observation, RemedyKind, Row
+from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding, RemedyKind, Row
 
-_OF_FILES = frozenset({
-    *("settings", "unit", "unit-not-loaded", "program", "exporter", "fence", "defrag-timer"),
-    *("ca", "certificate", "certificate-served", "revoked", "pigsty-paths"),
-    *("version-running", "version-linked", "restart-pending"),
-})  # fmt: skip
-"""A step that has failed or was interrupted may have changed these without a trace in the state."""
-_OF_MEMBERSHIP = frozenset({
-    *("not-a-member", "unstarted", "is-learner", "peer-url", "not-joined", "data-lost"),
-    *("unit-down", "unit-disabled", "former-unit"),
-})  # fmt: skip
-"""What a member shows while it joins, leaves or moves."""
+UNFINISHED = {
+    operation: FindingType(
+        f"{operation.value}-unfinished",
+        Section.UNFINISHED,
+        f"The {operation.noun} has not finished.",
+        # No update finishes a hand-back, so the planned resources do not show it.
+        traits=Trait.NONE if operation is Operation.HAND_BACK else Trait.NOT_IN_PREVIEW,
+        urgency=Urgency.UNFINISHED,
+    )
+    for operation in Operation
+}
+
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
 """The operations that concern only some members."""
-_WITHOUT_DATA = frozenset({"wiped", "data-lost", "data-broken"})
-_REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
 _ADOPT = Remedy(
@@ -47,7 +47,7 @@ _ADOPT = Remedy(
         Action.OTHER, "adopt the cluster with a new stack (see `etcd-cluster help lost-state`)"
     ),
 )
-_WAYS_BACK = {
+_REVERTS = {
     Operation.GROW: by_hand(Action.UNDO_EDIT, Text("delete its {line}")),
     Operation.SHRINK: by_hand(Action.UNDO_EDIT, Text("put its {line} back")),
     Operation.UPGRADE: _RESTORE_VERSION,
@@ -55,72 +55,32 @@ _WAYS_BACK = {
 }
 
 
-def key_of(operation: Operation) -> str:
-    """The key of the finding about a half-done operation."""
-    return f"{operation.value}-unfinished"
+def adoption_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report an adoption that has stopped after it took over the last member."""
+    if view.cluster.adopting:
+        problem = "all members are taken over, but later steps have not run"
+        yield Finding(UNFINISHED[Operation.ADOPTION], problem, RUN_UPDATE)
 
 
-def with_unfinished(
-    observation: Observation, rows: tuple[Row, ...], situation: Situation, others: Iterable[Finding]
-) -> Iterator[Finding]:
-    """A finding for each operation under way, then the `others` that none of them explains."""
-    recorded = observation.cluster.situation.under_way
-    by_name = {row.name: row for row in rows}
-    remaining = [
-        finding
-        for finding in others
-        if not _is_explained(finding, by_name.get(finding.member), recorded, rows)
-    ]
-    named = {finding.key for finding in remaining}
+def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report each half-done operation that has no finding yet."""
+    rows, situation, recorded = view.rows, view.situation, view.cluster.situation.under_way
+    named = {finding.type for finding in view.findings}
     for operation in Operation:
-        if operation not in situation.under_way or key_of(operation) in named:
+        if operation not in situation.under_way or UNFINISHED[operation] in named:
             continue
         if operation is Operation.HAND_BACK:
-            yield _hand_back(observation.cluster, rows)
+            yield _hand_back(view.cluster, rows)
         elif operation not in recorded:
             yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
         elif operation is Operation.DESTROY:
-            yield _destroy(observation.cluster, rows)
+            yield _destroy(view.cluster, rows)
         else:
-            yield _update(operation, rows, situation, remaining)
-    yield from remaining
-
-
-def _is_explained(
-    finding: Finding, row: Row | None, recorded: frozenset[Operation], rows: tuple[Row, ...]
-) -> bool:
-    if row is None or row.declared is None:
-        return False
-    if any(each.is_handed_back for each in rows):
-        if row.has_lost_agent:
-            return finding.kind is not RemedyKind.MANUAL or finding.key in _WITHOUT_DATA
-        # The first hand-back has removed the users of the timers.
-        if finding.key in {"former-unit", "access"}:
-            return True
-    if row.is_changing and not recorded.isdisjoint(_REMOVALS):
-        is_advice_to_reinstall = row.is_bare and finding.kind is not RemedyKind.MANUAL
-        if finding.key == "not-finished" or is_advice_to_reinstall or not row.declared.is_installed:
-            return True
-    # On a bare node, the steps that the state has as done would not run again.
-    return bool(recorded) and not row.is_bare and _is_of_update(finding, row, recorded)
-
-
-def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
-    if finding.key == "access":
-        return True  # Users and roles are the last step of an update.
-    if finding.key == "unit-down" and row.facts and row.facts.crash and row.facts.data == "whole":
-        return False
-    if finding.key == "data-lost" and finding.kind is RemedyKind.MANUAL and finding.steps:
-        return False  # No rejoin can cure it now.
-    if finding.key in _OF_MEMBERSHIP:
-        # A destroy stops no member before it uninstalls it.
-        return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)
-    files = row.declared.files if row.declared else None
-    return finding.key in _OF_FILES and not (files and files.rolled_out)
+            yield _update(operation, rows, situation, view.findings)
 
 
 def _update(
-    operation: Operation, rows: tuple[Row, ...], situation: Situation, others: list[Finding]
+    operation: Operation, rows: tuple[Row, ...], situation: Situation, others: tuple[Finding, ...]
 ) -> Finding:
     """The finding about an operation that `pulumi up` has begun."""
     problem = f"the {operation.noun} has not finished"
@@ -134,26 +94,28 @@ def _update(
             member=rejoin.member,
             rejoin=rejoin.remedy,
         )
-    elif lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
+    elif lost := next((each for each in others if Trait.DATA_LOSS in each.type.traits), None):
         remedy = by_hand(Action.REFER, f"first follow the advice for {lost.member}")
     elif corrected := correction(rows):
         remedy = corrected
     else:
         remedy = Remedy("run {up} to finish it", up=UP)
-    return Finding(key_of(operation), problem, remedy, way_back=_way_back(operation, situation))
+    return Finding(
+        UNFINISHED[operation], problem, remedy, alternative=_revert(operation, situation)
+    )
 
 
-def _way_back(operation: Operation, situation: Situation) -> Remedy:
+def _revert(operation: Operation, situation: Situation) -> Remedy:
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
         return NO_REMEDY
-    undo = _WAYS_BACK.get(operation, _UNDO)
+    undo = _REVERTS.get(operation, _UNDO)
     return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
 
 
 def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
-    key, problem = key_of(Operation.DESTROY), "a destroy was refused or interrupted"
+    type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
     finish = Remedy(
         "to finish it, {removal}", removal=erased_members.removal(shares_stack=cluster.shares_stack)
     )
@@ -169,19 +131,19 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         back = erased_members.way_back(found, shares_stack=cluster.shares_stack)
         if ruling.is_refused:
             # That way finishes the destroy too, but not before the last copy of the data is safe.
-            return Finding(key, problem, back)
+            return Finding(type_, problem, back)
         # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
         has_data = found.kept is erased_members.Kept.DATA
-        return Finding(key, problem, finish, way_back=keep if has_data else back)
+        return Finding(type_, problem, finish, alternative=keep if has_data else back)
     if ruling.is_refused:
         return Finding(
-            key, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, way_back=finish
+            type_, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, alternative=finish
         )
     declared = [row for row in rows if row.declared]
     removed = [row.name for row in declared if _is_uninstalled(row)]
     removed += [name for name in (found.gone if found else ()) if name not in removed]
     if declared and not removed:
-        return Finding(key, problem, keep, way_back=finish)
+        return Finding(type_, problem, keep, alternative=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
     rejoin = Remedy(
         "{keep}, then raise {rejoin} on the uninstalled hosts",
@@ -189,7 +151,7 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         rejoin=Edit("etcd_rejoin", Change.RAISE),
         up=UP,
     )
-    return Finding(key, problem, finish, way_back=rejoin if has_quorum else NO_REMEDY)
+    return Finding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)
 
 
 def _is_uninstalled(row: Row) -> bool:
@@ -222,11 +184,11 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         **commands,
         removal=erased_members.removal(shares_stack=cluster.shares_stack),
     )
-    key, problem = key_of(Operation.HAND_BACK), "the hand-back has not finished"
+    type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
     if not done:
         # The finding about the interrupted member takes it back.
-        return Finding(key, problem, way_back=finish)
-    return Finding(key, f"{problem}: the former tool has {join_words(done)}", finish)
+        return Finding(type_, problem, alternative=finish)
+    return Finding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
 
 
 def _with_former_tool(name: str) -> Manual:
@@ -243,4 +205,4 @@ def _on_nodes_only(
             message = f"the {operation.noun} has not finished on its node"
             if not is_updating:
                 message += ", although the state has no unfinished update"
-            yield Finding(key_of(operation), message, member=row.name, note=True)
+            yield Finding(UNFINISHED[operation], message, member=row.name, note=True)

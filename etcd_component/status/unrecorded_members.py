@@ -9,10 +9,30 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Trait,
+    Urgency,
+)
 from etcd_component.status.desired import DesiredMember
-from etcd_component.status.results import Finding, Observation, Row
+from etcd_component.status.results import ClusterView, Finding, Observation, Row
 
-OTHER_MEMBER = "other-member"
+OTHER_MEMBER = FindingType(
+    "other-member",
+    Section.MEMBERS,
+    "A machine holds another member than [an older"
+    " state](../plan/state.md#back-to-an-earlier-state) says.",
+    urgency=Urgency.CAUSE,
+)
+UNKNOWN_MEMBER = FindingType(
+    "unknown-member",
+    Section.MEMBERS,
+    "The cluster has [a member that the stack does not declare](../alerts.md#etcdmemberunmanaged).",
+    traits=Trait.OUTAGE,
+    hidden_by=Condition.RESTORE,
+)
 
 
 def successor(observation: Observation, member: DesiredMember) -> str:
@@ -28,14 +48,14 @@ def successor(observation: Observation, member: DesiredMember) -> str:
     return "" if is_recorded or _number(cluster.name, name) is None else name
 
 
-def unrecorded_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator[Finding]:
-    """A finding for each of them."""
-    cluster, explained = observation.cluster, set()
+def unrecorded_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report each member that the state lacks, or has under another number."""
+    cluster, explained = view.cluster, set()
     for member in cluster.members:
-        if name := successor(observation, member):
+        if name := successor(view.observation, member):
             explained.add(name)
             yield _other_member(cluster.name, member, name)
-    for row in rows:
+    for row in view.rows:
         if row.declared is None and row.name not in explained:
             yield _unknown_member(cluster.name, row)
 
@@ -83,4 +103,4 @@ def _unknown_member(cluster: str, row: Row) -> Finding:
             declare=Manual(Action.OTHER, declare),
             up=UP,
         ).otherwise("if its machine is gone or not this stack's, " + remedy)
-    return Finding("unknown-member", problem, remedy, row.name)
+    return Finding(UNKNOWN_MEMBER, problem, remedy, row.name)

@@ -1,11 +1,9 @@
-"""Which zones may fail, by the voters that are healthy now, and where the leader is. Pure."""
+"""Shows which zones may fail, by the voters that are healthy now. Pure."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import NO_REMEDY, UP, Remedy
-from etcd_component.model.zones import Zones
-from etcd_component.status.results import Finding, Report, Row
+from etcd_component.status.results import Report
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,18 +47,3 @@ def lines(report: Report) -> Iterator[str]:
         yield f"zone {each.zone} ({names}): {verdict}{preferred}"
     if zones.by_instance and (unplaced := zones.within(None, voters)):
         yield f"no zone ({', '.join(unplaced)}): assumed to outlast the loss of any zone"
-
-
-def zone_findings(zones: Zones, rows: Sequence[Row]) -> Iterator[Finding]:
-    """A note if the leader is outside its zone. That slows writes at most, so it is no problem."""
-    leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
-    if not zones.leader or not leader or zones.preferred([leader]):
-        return
-    problem, remedy = f"it is the leader, but is not in zone {zones.leader}", NO_REMEDY
-    if zones.preferred(row.name for row in rows if row.observed.is_voter and row.observed.healthy):
-        remedy = Remedy(
-            "run {up}, which hands the leadership over unless it applies a plan", up=UP
-        ).as_partial()
-    else:
-        problem += ", which has no healthy voter"
-    yield Finding("leader-zone", problem, remedy, leader, note=True)

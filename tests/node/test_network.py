@@ -19,7 +19,7 @@ def networks(members, *seqs):
 def causes(members, *seqs):
     """The lines of the causes that the status would have."""
     found = network.causes_in(networks(members, *seqs))
-    return "\n".join(f"{each.key} {each.line}" for each in found if not each.is_one_sided)
+    return "\n".join(f"{each.type.key} {each.line}" for each in found if not each.is_one_sided)
 
 
 def test_closed_port_and_mtu_are_named_and_nothing_restarts(cluster, nodes):

@@ -142,7 +142,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
 
 
 def _parts(target: Target, state: NodeState) -> _Parts:
-    """`status/unknown_findings.py` knows which findings need which of these."""
+    """`FindingType.needs` refers to these parts by their names."""
     paths = target.paths
     units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
     # All parts must see the unit in the same state.

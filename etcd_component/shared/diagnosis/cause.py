@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.advice.remedy import Remedy
+    from etcd_component.shared.diagnosis.finding_type import FindingType
     from etcd_component.shared.operations.operations import Trouble
 
 
@@ -18,8 +19,8 @@ if TYPE_CHECKING:
 class Cause:
     """What the readings show to be wrong."""
 
-    key: str
-    """The key of its finding in the status."""
+    type: FindingType
+    """The status reports the cause as a finding of this type."""
     problem: str
     """What was seen, without a full stop. It is printed after the name of `member`."""
     remedy: Remedy
@@ -40,10 +41,10 @@ class Cause:
 
 
 def of_member(
-    key: str, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
+    type_: FindingType, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
 ) -> Cause:
     """A cause on one machine, which explains the symptoms of its member."""
-    return Cause(key, problem, remedy, name, (name,), trouble)
+    return Cause(type_, problem, remedy, name, (name,), trouble)
 
 
 def before_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:

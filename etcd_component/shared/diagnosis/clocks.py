@@ -6,12 +6,17 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.diagnosis.machine_readings import Clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from etcd_component.shared.diagnosis.readings import Readings
+
+CLOCK_SKEW = FindingType(
+    "clock-skew", Section.PROCESSES, "The node's clock is more than 5 s from those of the others."
+)
 
 _TOLERATED = 5
 """Seconds; the preflight refuses a clock that is further behind."""
@@ -33,7 +38,7 @@ def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
             side = "ahead of" if lead > 0 else "behind"
             problem = f"its clock is at least {int(abs(lead))} s {side} that of {apart[0]}"
             fix = f"synchronise the clock of {name}, for example with chrony"
-            yield Cause("clock-skew", problem, by_hand(Action.SET_CLOCK, fix, name), name)
+            yield Cause(CLOCK_SKEW, problem, by_hand(Action.SET_CLOCK, fix, name), name)
 
 
 def _lead(first: Clock, second: Clock) -> float:

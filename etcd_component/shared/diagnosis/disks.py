@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.io.write_errors import free_inodes
 from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.space.disk import free_space
@@ -16,8 +17,46 @@ if TYPE_CHECKING:
 
     from etcd_component.shared.diagnosis.readings import Readings
 
-FULL, SLOW, HANGS = "disk-full", "disk-slow", "disk-hangs"
-ERRORS, READ_ONLY, QUOTA = "disk-errors", "disk-read-only", "disk-quota"
+DISK_FULL = FindingType(
+    "disk-full",
+    Section.DISKS,
+    "The data disk has less than 64 MiB free, 128 MiB if etcd is down, or fewer than 8 inodes."
+    " The message lists our files on it. [Free space](../emergencies/full-disk.md), and the member"
+    " returns with its data. Until then, the findings that a full disk causes are left out.",
+    traits=Trait.OUTAGE | Trait.DISK_FAILURE,
+    hidden_by=Condition.MISSING_MOUNT,
+)
+DISK_SLOW = FindingType(
+    "disk-slow",
+    Section.DISKS,
+    "[A flush of etcd's log](#probes-of-a-machine) takes 0.5 s or more at present. From 0.1 s it"
+    " is a note.",
+)
+DISK_HANGS = FindingType(
+    "disk-hangs",
+    Section.DISKS,
+    "The data disk gives no answer for 5 s. Fix that on the node.",
+    traits=Trait.DISK_FAILURE,
+)
+DISK_ERRORS = FindingType(
+    "disk-errors",
+    Section.DISKS,
+    "The data disk has I/O errors. Fix that on the node.",
+    traits=Trait.DISK_FAILURE,
+)
+DISK_READ_ONLY = FindingType(
+    "disk-read-only",
+    Section.DISKS,
+    "The data disk is mounted read-only. Fix that on the node.",
+    traits=Trait.DISK_FAILURE,
+)
+DISK_QUOTA = FindingType(
+    "disk-quota",
+    Section.DISKS,
+    "etcd has failed at a disk quota. Fix that on the node.",
+    traits=Trait.DISK_FAILURE,
+)
+
 
 SLOW_FLUSH = 0.1
 """Seconds: etcd's default heartbeat interval, and ten times what it asks of a disk."""
@@ -35,19 +74,19 @@ def broken(name: str, seen: Readings) -> Iterator[Cause]:
     if disk.silence:
         problem = f"its data disk hangs: no answer from {disk.directory} in {disk.silence:g} s"
         fix = f"bring back {it}, or its server (`dmesg` shows their errors)"
-        yield of_member(HANGS, name, problem, by_hand(Action.OTHER, fix, name))
+        yield of_member(DISK_HANGS, name, problem, by_hand(Action.OTHER, fix, name))
     elif disk.error or "input/output error" in words:
         problem = f"its data disk has I/O errors: {disk.error or words}"
         fix = f"repair {it} (`dmesg` shows its errors), and mount it again"
-        yield of_member(ERRORS, name, problem, by_hand(Action.OTHER, fix, name))
+        yield of_member(DISK_ERRORS, name, problem, by_hand(Action.OTHER, fix, name))
     elif disk.read_only:
         problem = f"its data disk {disk.read_only} is mounted read-only"
         fix = f"mount {it} read-write, after an fsck if `dmesg` shows errors"
-        yield of_member(READ_ONLY, name, problem, by_hand(Action.OTHER, fix, name))
+        yield of_member(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix, name))
     elif "disk quota exceeded" in words:
         problem = f"etcd has used up its disk quota: {words}"
         fix = f"raise the quota of the user etcd for {it} (`repquota -a` shows it)"
-        yield of_member(QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
+        yield of_member(DISK_QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
 
 
 def full(name: str, seen: Readings) -> Iterator[Cause]:
@@ -67,7 +106,7 @@ def full(name: str, seen: Readings) -> Iterator[Cause]:
             remedy = free_space(disk, name)
             if state == "activating":
                 remedy += "; systemd then starts etcd again, with its data"
-            yield of_member(FULL, name, problem, remedy, Trouble.DISK_FULL)
+            yield of_member(DISK_FULL, name, problem, remedy, Trouble.DISK_FULL)
 
 
 def slow(name: str, seen: Readings) -> Iterator[Cause]:
@@ -86,9 +125,9 @@ def slow(name: str, seen: Readings) -> Iterator[Cause]:
     )
     remedy = by_hand(Action.SPEED_UP_DISK, fix, name)
     if each < _HARMFUL_FLUSH:
-        yield Cause(SLOW, problem, remedy, name, is_note=True)
+        yield Cause(DISK_SLOW, problem, remedy, name, is_note=True)
     else:
-        yield of_member(SLOW, name, problem, remedy, Trouble.SLOW_DISK)
+        yield of_member(DISK_SLOW, name, problem, remedy, Trouble.SLOW_DISK)
 
 
 def tried(name: str, seen: Readings) -> Iterator[Cause]:
@@ -96,15 +135,17 @@ def tried(name: str, seen: Readings) -> Iterator[Cause]:
     trial = seen.trial_write
     if trial.lacks_inodes:
         remedy = by_hand(Action.FREE_DISK, free_inodes(trial.directory), name)
-        yield of_member(FULL, name, f"the disk under {trial.directory} is out of inodes", remedy)
+        yield of_member(
+            DISK_FULL, name, f"the disk under {trial.directory} is out of inodes", remedy
+        )
     elif trial.has_failed:
         fix = Text("mount it read-write, or set {etcd_data} to another directory")
         problem = f"{trial.directory} is not writable"
-        yield of_member(READ_ONLY, name, problem, by_hand(Action.OTHER, fix))
+        yield of_member(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix))
     elif trial.milliseconds > _SLOW_TRIAL_MS:
         problem = (
             f"the disk under {trial.directory} needs {trial.milliseconds:.1f} ms for a synchronous"
             " write; etcd needs less than 10 ms"
         )
         remedy = by_hand(Action.SPEED_UP_DISK, "use an SSD, or expect leader elections", name)
-        yield Cause(SLOW, problem, remedy, name, is_note=True)
+        yield Cause(DISK_SLOW, problem, remedy, name, is_note=True)

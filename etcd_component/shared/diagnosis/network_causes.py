@@ -12,10 +12,49 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.operations.operations import Trouble
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
+
+CUT_OFF = FindingType(
+    "cut-off",
+    Section.MEMBERS,
+    "The member is [cut off](../emergencies/network.md) from the others.",
+)
+PORT_CLOSED = FindingType(
+    "port-closed", Section.MEMBERS, "A firewall [blocks the peer port](../emergencies/network.md)."
+)
+PEER_UNREACHABLE = FindingType(
+    "peer-unreachable",
+    Section.MEMBERS,
+    "[New connections fail](../emergencies/network.md). The message says who cannot reach whom.",
+)
+NAME_SERVER = FindingType(
+    "name-server",
+    Section.MEMBERS,
+    "The node's [name server does not answer](../emergencies/network.md).",
+)
+PEER_NAME = FindingType(
+    "peer-name",
+    Section.MEMBERS,
+    "A member's name [does not resolve to its machine](../emergencies/network.md).",
+)
+MTU = FindingType(
+    "mtu", Section.MEMBERS, "[Large packets are lost](../emergencies/network.md) between members."
+)
+PEER_FOREIGN = FindingType(
+    "peer-foreign",
+    Section.MEMBERS,
+    "[Something else answers](../emergencies/network.md) at the member's peer address.",
+)
+PEER_TLS = FindingType(
+    "peer-tls",
+    Section.MEMBERS,
+    "[The TLS handshake fails](../emergencies/network.md) between members.",
+    traits=Trait.OUTAGE,
+)
 
 
 class Fault(NamedTuple):
@@ -38,14 +77,14 @@ def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
     outward = [each for each in faults if each.source == name] or faults
     problem = f"{name} is cut off from its peers: {_who(outward)}"
     remedy = by_hand(Action.MEND_NETWORK, fix, name)
-    return Cause("cut-off", problem, remedy, name, (name,), Trouble.CUT_OFF)
+    return Cause(CUT_OFF, problem, remedy, name, (name,), Trouble.CUT_OFF)
 
 
 def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
     """The same, without a sign of life from any peer."""
     problem = f"{name} is cut off from its peers, or their machines are down: {_who(faults)}"
     fix = "restore its network or start those machines; `etcd-cluster status` tells which is needed"
-    return Cause("cut-off", problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
+    return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
 
 
 def lost_address(name: str, host: str) -> Cause:
@@ -57,7 +96,7 @@ def lost_address(name: str, host: str) -> Cause:
         name=name,
         address=host,
     )
-    return Cause("cut-off", problem, by_hand(Action.DECIDE, fix, name), name, (name,))
+    return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix, name), name, (name,))
 
 
 def silent(name: str, faults: Sequence[Fault]) -> Cause:
@@ -67,13 +106,13 @@ def silent(name: str, faults: Sequence[Fault]) -> Cause:
     )
     fix = by_hand(Action.DECIDE, f"if that machine is up, open the ports there {_how(faults)}")
     problem = f"this machine cannot reach {listed}"
-    return Cause("peer-unreachable", problem, fix, name, is_note=True, is_one_sided=True)
+    return Cause(PEER_UNREACHABLE, problem, fix, name, is_note=True, is_one_sided=True)
 
 
 def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
     """A firewall stops new connections to a machine that is up."""
     fix = f"open {_ports(faults)} on {name} for the other members {_how(faults)}"
-    return _blocking("port-closed", name, faults, Action.OPEN_PORT, fix)
+    return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
 def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
@@ -82,13 +121,13 @@ def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
         f"allow outgoing connections to {_ports(faults)} in the firewall of {name}"
         " (`nft list ruleset` or `iptables -S` shows its rules)"
     )
-    return _blocking("port-closed", name, faults, Action.OPEN_PORT, fix)
+    return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
 def unreachable(name: str, faults: Sequence[Fault]) -> Cause:
     """Nothing comes back from a machine that is up."""
     fix = _restore(name, faults)
-    return _blocking("peer-unreachable", name, faults, Action.MEND_NETWORK, fix)
+    return _blocking(PEER_UNREACHABLE, name, faults, Action.MEND_NETWORK, fix)
 
 
 def only_established(name: str, faults: Sequence[Fault]) -> Cause:
@@ -106,12 +145,14 @@ def _restore(name: str, faults: Sequence[Fault]) -> str:
     )
 
 
-def _blocking(key: str, name: str, faults: Sequence[Fault], action: Action, fix: str) -> Cause:
+def _blocking(
+    type_: FindingType, name: str, faults: Sequence[Fault], action: Action, fix: str
+) -> Cause:
     effect = "an update cannot check the members"
     if any(each.link.is_peer_port for each in faults):
         effect = "a member that starts may not get back into the cluster"
     problem = f"new connections fail: {_who(faults)}, so {effect}"
-    return _cause(key, name, faults, problem, action, fix)
+    return _cause(type_, name, faults, problem, action, fix)
 
 
 def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
@@ -122,7 +163,7 @@ def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
         f"bring back the name server of {name} (see /etc/resolv.conf there), or add {hosts} to its"
         " /etc/hosts"
     )
-    return _cause("name-server", name, faults, problem, Action.MEND_NETWORK, fix)
+    return _cause(NAME_SERVER, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
 def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
@@ -137,7 +178,7 @@ def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
     hosts = _and(each.link.host for each in faults)
     fix = f"correct {hosts} in the DNS, or in /etc/hosts on {name}"
     problem = "; ".join(dict.fromkeys(seen))
-    return _cause("peer-name", name, faults, problem, Action.MEND_NETWORK, fix)
+    return _cause(PEER_NAME, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
 def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
@@ -155,7 +196,7 @@ def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
         f"raise the MTU of that path, or lower the MTU of {name} to {size}"
         f" (`ip link set dev INTERFACE mtu {size}`, and in its network configuration)"
     )
-    return _cause("mtu", name, faults, problem, Action.MEND_NETWORK, fix)
+    return _cause(MTU, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
 def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
@@ -167,7 +208,7 @@ def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
         f" the forwarding rule or the other machine that answers for {link.address}"
     )
     remedy = by_hand(Action.OTHER, fix, name)
-    return Cause("peer-foreign", problem, remedy, name, (name,))
+    return Cause(PEER_FOREIGN, problem, remedy, name, (name,))
 
 
 def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
@@ -177,15 +218,15 @@ def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
         " certificate lacks, add that to {etcd_cert_names}",
         names=_and(each.link.name for each in faults),
     )
-    return Cause("peer-tls", _who(faults), by_hand(Action.LOOK, look), name)
+    return Cause(PEER_TLS, _who(faults), by_hand(Action.LOOK, look), name)
 
 
 def _cause(
-    key: str, name: str, faults: Sequence[Fault], problem: str, action: Action, fix: str
+    type_: FindingType, name: str, faults: Sequence[Fault], problem: str, action: Action, fix: str
 ) -> Cause:
     ends = sorted({end for each in faults if each.link.is_peer_port for end in each.ends})
     remedy = by_hand(action, fix, name)
-    return Cause(key, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED)
+    return Cause(type_, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED)
 
 
 def _who(faults: Sequence[Fault]) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.diagnosis.machine_readings import OUT_OF_MEMORY, SIGNALLED
 from etcd_component.shared.values.sizes import described_size
 
@@ -14,6 +15,34 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.shared.diagnosis.readings import Readings
+
+ETCD_SUSPENDED = FindingType(
+    "etcd-suspended",
+    Section.PROCESSES,
+    "A signal has stopped the process, or its unit is frozen. The finding has the command that"
+    " resumes it.",
+)
+OPEN_FILES = FindingType(
+    "open-files",
+    Section.PROCESSES,
+    "etcd is within 150 files of its limit, or fails for that reason.",
+)
+MEMORY_EXHAUSTED = FindingType(
+    "out-of-memory",
+    Section.PROCESSES,
+    "etcd is within 5 % of its memory limit, or fails for that reason.",
+)
+START_LIMIT = FindingType(
+    "start-limit",
+    Section.PROCESSES,
+    "A drop-in has given the unit a start limit, and systemd has given up.",
+)
+ETCD_KILLED = FindingType(
+    "etcd-killed",
+    Section.PROCESSES,
+    "A note: a signal or the OOM killer has ended etcd within the last hour, and systemd has"
+    " restarted it.",
+)
 
 _AT_LIMIT = 0.95
 _RESERVED_FILES = 150
@@ -33,7 +62,7 @@ def suspended(name: str, seen: Readings) -> Iterator[Cause]:
     else:
         return
     remedy = Remedy("run {resume} on its node", resume=Command(line, name))
-    yield of_member("etcd-suspended", name, problem, remedy)
+    yield of_member(ETCD_SUSPENDED, name, problem, remedy)
 
 
 def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
@@ -51,7 +80,7 @@ def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
         " connections (`ss -tn` lists them)"
     )
     problem = f"etcd is at its limit of open files: {evidence}"
-    yield of_member("open-files", name, problem, by_hand(Action.OTHER, fix, name))
+    yield of_member(OPEN_FILES, name, problem, by_hand(Action.OTHER, fix, name))
 
 
 def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
@@ -65,7 +94,7 @@ def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
         evidence = ending.last_words
     else:
         return
-    yield of_member("out-of-memory", name, f"out of memory: {evidence}", _more_memory(name))
+    yield of_member(MEMORY_EXHAUSTED, name, f"out of memory: {evidence}", _more_memory(name))
 
 
 def ended(name: str, seen: Readings) -> Iterator[Cause]:
@@ -80,13 +109,13 @@ def ended(name: str, seen: Readings) -> Iterator[Cause]:
             start=Command(f"systemctl start --no-block {ending.unit}", name),
         )
         last = f"; {ending}" if ending.kind else ""
-        yield of_member("start-limit", name, problem + last, remedy)
+        yield of_member(START_LIMIT, name, problem + last, remedy)
     elif ending.is_overcome and ending.age < _RECENT and ending.kind in {SIGNALLED, OUT_OF_MEMORY}:
         look = f"the sender is unknown; see `journalctl -k` on {name} for a lack of memory"
         remedy = (
             by_hand(Action.LOOK, look, name) if ending.kind == SIGNALLED else _more_memory(name)
         )
-        yield Cause("etcd-killed", f"{ending}, and runs again", remedy, name, is_note=True)
+        yield Cause(ETCD_KILLED, f"{ending}, and runs again", remedy, name, is_note=True)
 
 
 def _more_memory(name: str) -> Remedy:

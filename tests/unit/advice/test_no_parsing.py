@@ -32,7 +32,7 @@ NO_MESSAGES = {
     "ssh/failures.py:of_login": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
     "status/nodes.py:_last_words": "the shell's error",
-    "status/unit_down.py:unit_down": "etcd's error",
+    "status/unit_down.py:_unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""
 ANY_WORDING = {

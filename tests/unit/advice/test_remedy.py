@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Remedy, by_hand, steps
 from etcd_component.advice.text import Text, capitalised, in_argument_terms
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.results import Finding
 from tests.unit.source_code import called, faults, sources
 
@@ -45,7 +46,7 @@ def test_copies_and_sentences_keep_the_steps():
     ],
 )
 def test_the_kind_of_a_finding_follows_from_its_remedy(remedy, kind):
-    assert Finding("key", "problem", remedy).kind == kind
+    assert Finding(FindingType("key", Section.OTHER, ""), "problem", remedy).kind == kind
 
 
 def test_a_remedy_with_more_words_is_a_remedy():

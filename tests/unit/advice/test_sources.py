@@ -111,7 +111,7 @@ def plain_terms(node):
     if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
         return
     children = [*ast.iter_child_nodes(node)]
-    if called(node) in {"Declaration", "parameter"}:
+    if called(node) in {"Declaration", "FindingType", "parameter"}:
         return
     if called(node) == "either":
         children = node.args[1:]

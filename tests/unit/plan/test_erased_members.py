@@ -81,7 +81,7 @@ def test_a_plain_destroy_that_has_cost_the_quorum_has_a_way_back_too(settings, w
         failed_at(cluster(3, **settings), 3, also=[root_password("etcd", 1), "etcd-certified"])
     )
     assert finding.steps == (DESTROY,)
-    assert way in finding.way_back
+    assert way in finding.alternative
 
 
 def test_a_whole_cluster_without_credentials_is_to_be_adopted():

@@ -22,6 +22,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
+from etcd_component.status.file_findings import UNIT
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Finding, Observation
 from tests.unit.exported import record_of, state_after
@@ -101,7 +102,7 @@ def test_if_no_member_is_reachable_only_findings_about_nodes_are_reported(
 def test_a_long_list_of_findings_is_shortened(
     observation: Observation, count: int, last: str
 ) -> None:
-    drift = tuple(Finding("unit", f"drift {number}") for number in range(1, count + 1))
+    drift = tuple(Finding(UNIT, f"drift {number}") for number in range(1, count + 1))
     (warning,) = warnings(dataclasses.replace(analyze(observation), findings=drift), NO_RESTART)
     assert warning.splitlines()[-1] == last
     assert len(warning.splitlines()) == 1 + count

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import pytest
 
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
-from etcd_component.status.backups import backup_findings, newest_backups
+from etcd_component.status.backups import newest_backups, target_findings
 
 HOUR, DAY = 3600, 86400
 NOW = 1_800_000_000
@@ -44,13 +44,13 @@ def test_the_newest_backup_of_all_nodes_counts() -> None:
 )
 def test_an_old_backup_is_a_finding(changes: dict[str, int | str], keys: Sequence[str]) -> None:
     backup = dataclasses.replace(FRESH, **changes)  # type: ignore[arg-type]
-    assert [finding.key for finding in backup_findings([backup], NOW, "etcd")] == keys
+    assert [finding.key for finding in target_findings([backup], NOW, "etcd")] == keys
 
 
 def test_failed_backups_are_a_problem_until_any_node_succeeds():
     def found(*backups):
         merged = newest_backups(map(node, backups), NOW)
-        return [(finding.key, finding.note) for finding in backup_findings(merged, NOW, "etcd")]
+        return [(finding.key, finding.note) for finding in target_findings(merged, NOW, "etcd")]
 
     once = dataclasses.replace(FRESH, error="refused", failed=NOW - 60, failures=1)
     thrice = dataclasses.replace(once, taken=0, failures=3)
@@ -61,12 +61,12 @@ def test_failed_backups_are_a_problem_until_any_node_succeeds():
 
 def test_a_finding_contains_the_error_of_the_last_backup() -> None:
     backup = dataclasses.replace(FRESH, taken=0, error="the bucket is gone")
-    (finding,) = backup_findings([backup], NOW, "etcd")
+    (finding,) = target_findings([backup], NOW, "etcd")
     assert finding.message == "the newest backup in target s3 is missing: the bucket is gone"
 
 
 def test_a_backup_is_not_called_missing_while_a_voter_was_not_seen():
     backups = [dataclasses.replace(FRESH, taken=taken) for taken in (0, NOW - DAY)]
-    none, old = backup_findings(backups, NOW, "etcd", unseen=["etcd-1"])
+    none, old = target_findings(backups, NOW, "etcd", unseen=["etcd-1"])
     assert none.message.startswith("the newest backup in target s3 is unknown;")
     assert "old (those of etcd-1 are unknown);" in old.message

@@ -4,7 +4,6 @@ import ast
 import itertools
 import json
 from dataclasses import replace
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -15,12 +14,14 @@ from etcd_component.cli.commands import status as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis import causes
 from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.members.next_start import DATA, Obstacle
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status import fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
+from tests.unit.source_code import PACKAGE
 from tests.unit.status.observations import (
     NO_LEADER,
     NOW,
@@ -122,7 +123,8 @@ def report_of(well, monkeypatch):
             seen = fault.show(seen, seq)
             if fault.trouble:
                 remedy = by_hand(fault.cures[0], f"mend {instance}", instance)
-                found.append(Cause(name, name, remedy, instance, (instance,), fault.trouble))
+                type_ = FindingType(name, Section.OTHER, "")
+                found.append(Cause(type_, name, remedy, instance, (instance,), fault.trouble))
         if len(away(faults)) > 1:
             seen = replace(with_status(seen, 1, **NO_LEADER), status=ClusterStatus(error="none"))
         monkeypatch.setattr(causes, "RULES", (lambda _: found,))
@@ -304,14 +306,14 @@ def test_every_problem_in_the_source_has_a_remedy():
     """The one exception follows from lost data, whose finding has the remedy."""
     without = [
         (path.name, ast.unparse(call.args[0]))
-        for path in Path(fix.__file__).parent.glob("*.py")
+        for path in (PACKAGE / "status").rglob("*.py")
         if "status.results import" in path.read_text()
         for call in ast.walk(ast.parse(path.read_text()))
         if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Finding"
         if len(call.args) < 3
-        and {"note", "remedy", "way_back"}.isdisjoint(each.arg for each in call.keywords)
+        and {"note", "remedy", "alternative"}.isdisjoint(each.arg for each in call.keywords)
     ]
-    assert without == [("node_findings.py", "'unit-down'")]
+    assert without == [("unit_down.py", "UNIT_DOWN")]
 
 
 def test_the_machines_of_a_lost_majority_come_before_a_cause_on_the_survivor(report_of):

@@ -12,6 +12,7 @@ from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.future_backups import future_findings
+from etcd_component.status.results import ClusterView
 from tests.unit.recording import cluster
 from tests.unit.status.observations import (
     DAY,
@@ -72,8 +73,8 @@ def test_no_deletion_is_advised_by_one_clock_alone(observation):
 @pytest.mark.parametrize("directory", ["", "/backups"])
 def test_no_deletion_is_advised_without_a_quorum(observation, directory):
     target = replace(TARGET, ahead=(FUTURE,), directory=directory)
-    nodes = with_facts(observation, 1, backups=(target,)).inspected
-    (finding,) = future_findings(nodes, NOW, "etcd", "")
+    seen = with_facts(observation, 1, backups=(target,))
+    (finding,) = future_findings(ClusterView(seen, rows=()))
     assert not finding.steps
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import json
-import re
 import stat
 import subprocess
 import sys
@@ -14,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component import model, status
+from etcd_component import model
 from etcd_component.cli import main as command_line
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
@@ -22,7 +21,6 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -32,8 +30,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.facts import parse
 from etcd_component.status.members import ClusterStatus
-from etcd_component.status.results import ExitStatus, Observation, RemedyKind, Report
-from etcd_component.status.unfinished import key_of
+from etcd_component.status.results import ExitStatus, Observation, Report
 from tests.unit.recording import PASSWORD, PRIVATE_KEY, cluster
 from tests.unit.status.observations import (
     DAY,
@@ -684,27 +681,6 @@ def test_the_json_output_is_documented_and_contains_no_secret(three: DesiredClus
     assert {key for key in keys(document) if f"`{key}`" not in page} == set()
     for secret in (PASSWORD, "OPENSSH", "privateKeyPem"):
         assert secret not in json.dumps(document)
-
-
-def test_every_finding_is_documented() -> None:
-    source = "".join(file.read_text() for file in Path(status.__file__).parent.glob("*.py"))
-    page = (Path(__file__).parents[3] / "docs/reference/status.md").read_text()
-    documented = {
-        key
-        for line in page.splitlines()
-        if line.startswith("| `")
-        for key in line.split("|")[1].split("`")[1::2]
-    }
-    keys = set(
-        re.findall(
-            r'(?:Finding|modified|repairable|rejoinable|rejoin_finding)\(\s*"([a-z-]+)"', source
-        )
-    )
-    keys |= {"ca", "certificate", "revoked", key_of(Operation.REPAIR)}
-    keys |= {key_of(each) for each in INTERRUPTIBLE if each is not Operation.DEFRAG}
-    assert len(keys) > 20
-    assert keys <= documented
-    assert {remedy.value for remedy in RemedyKind} <= set(re.findall(r"`(\w+)`", page))
 
 
 def test_a_member_that_has_missed_a_revocation_is_reported():

@@ -11,7 +11,6 @@ from etcd_component.status import desired, fix, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Observation
-from etcd_component.status.unfinished import key_of
 from tests.unit.destroying import layers
 from tests.unit.recording import PASSWORD, cluster, record
 from tests.unit.status.observations import (
@@ -43,7 +42,7 @@ BY_UPDATES = [
 def test_each_half_done_update_is_named(well, operation):
     report = analyze(during(well, operation))
     (finding,) = report.findings
-    assert (finding.key, finding.steps, report.exit) == (key_of(operation), (UP,), 1)
+    assert (finding.key, finding.steps, report.exit) == (f"{operation.value}-unfinished", (UP,), 1)
     assert operation.noun in finding.message
     assert "3 of 3 voters healthy" in formats.verdict(report)
     assert formats.as_json("test", [report])["clusters"][0]["under_way"] == [operation.value]
@@ -267,7 +266,7 @@ def test_members_whose_uninstall_is_not_in_the_state_are_not_advised_to_be_kept(
     finding = analyze(with_facts(silent(seen, 2), 2, stage="none", data="none")).findings[0]
     assert "has uninstalled etcd-2" in finding.message
     assert finding.steps == (DESTROY,)
-    assert "then raise etcd_rejoin on the uninstalled hosts" in finding.way_back
+    assert "then raise etcd_rejoin on the uninstalled hosts" in finding.alternative
     assert analyze(seen).findings[0].steps == (UP,)
 
 

@@ -16,6 +16,7 @@ from etcd_component.model import User
 from etcd_component.plan import conflicts, migration, refused_edits, requests
 from etcd_component.plan.changes import planned_changes
 from etcd_component.preview import gates
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations import table_rows
 from etcd_component.shared.operations.operations import (
     INTERRUPTIBLE,
@@ -29,7 +30,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
 from etcd_component.status import nodes
 from etcd_component.status.analysis import analyze
-from etcd_component.status.results import Finding
+from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.situation import admitted
 from tests.unit import cert_logins, destroying, operations
 from tests.unit.cli.fake_nodes import fake
@@ -160,8 +161,13 @@ ADVISED = {
 def test_the_status_withholds_advice_that_would_fail(cell):
     seen = frozenset({*cell.row.when, *({cell.asked} - ADVISED.keys())} & SEEN_BY_STATUS)
     under_way = seen.intersection(Op)
-    advice = Finding("key", "problem", Remedy("{step}", step=ADVISED.get(cell.asked, UP)))
-    (finding,) = admitted(Situation(under_way, seen - under_way, under_way), (), [advice])
+    advice = Finding(
+        FindingType("key", Section.OTHER, ""),
+        "problem",
+        Remedy("{step}", step=ADVISED.get(cell.asked, UP)),
+    )
+    situation = Situation(under_way, seen - under_way, under_way)
+    (finding,) = admitted(ClusterView(None, (), situation=situation, findings=(advice,)))
     assert f"by the rule {cell.row.name}, that cannot be fixed" in finding.message
 
 

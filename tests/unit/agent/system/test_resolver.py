@@ -57,4 +57,4 @@ def test_only_member_reports_its_name_server(machine, monkeypatch, no_links):
     urls = "https://m1.test:2380", "https://m1.test:2379"
     seen = network.look(Target(machine.paths, "etcd-1", machine.root, *urls, ()))
     (cause,) = causes_in({"etcd-1": seen})
-    assert (cause.key, cause.explains) == ("name-server", ("etcd-1",))
+    assert (cause.type.key, cause.explains) == ("name-server", ("etcd-1",))

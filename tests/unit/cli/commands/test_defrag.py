@@ -10,7 +10,7 @@ from etcd_component.model.rbac import NO_KEYS
 from etcd_component.shared.protocol.facts import DefragFacts, Facts
 from etcd_component.status import desired, nodes
 from etcd_component.status.defrag import defrag_findings
-from etcd_component.status.results import Row
+from etcd_component.status.results import ClusterView, Row
 from tests.unit.cli.fake_nodes import Nodes, fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.observed import answering
@@ -141,7 +141,7 @@ def test_a_timer_that_differs_from_the_stack_or_fails_is_a_finding(state):
     def findings(*timers):
         facts = Facts("", "", "joined", defrag=timers)
         row = Row(answering("a"), member, facts, 0, is_unlisted=False)
-        return [(each.key, each.note) for each in defrag_findings([row])]
+        return [(each.key, each.note) for each in defrag_findings(ClusterView(None, (row,)))]
 
     assert findings(timer) == []
     for drifted in ([], [replace(timer, rule="{}")], [replace(timer, is_scheduled=False)]):

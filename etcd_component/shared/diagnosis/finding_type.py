@@ -1,0 +1,117 @@
+"""A type of finding declares its key, its row in the manual, and how the status treats it.
+
+Each type is a constant beside the function that finds it. The defaults suit a note or an ordinary
+problem. This module is shared because the nodes find the causes too.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, Flag, IntEnum, auto
+
+
+class Section(Enum):
+    """Each value is a heading in docs/reference/status.md."""
+
+    REPAIR = "Fixed by a repair"
+    REJOIN = "Fixed by a rejoin"
+    UPDATE = "Fixed by an update"
+    MEMBERS = "Members and their network"
+    DISKS = "Disks"
+    PROCESSES = "Processes and clocks"
+    DATABASE = "The database and its backups"
+    OTHER = "Access and other notes"
+    UNFINISHED = "Half-done operations"
+
+
+class Trait(Flag):
+    """A trait tells the filters and the preview what a finding means."""
+
+    NONE = 0
+    OUTAGE = auto()
+    """The finding says that a member does not serve, or why."""
+    SYMPTOM = auto()
+    """A fault of a machine or the network can cause it. Its advice then refers to that cause."""
+    DATA_LOSS = auto()
+    """The member has no usable data, so an unfinished update would fail there again."""
+    MAY_ADVISE_RESTORE = auto()
+    """Without a quorum its advice may be a restore, so missing disks must be mounted first."""
+    DISK_FAILURE = auto()
+    """The member cannot write to its data disk."""
+    INDEPENDENT_OF_DISK = auto()
+    """A failed or missing disk does not hide it, although it advises a repair or a rejoin."""
+    FIXED_BY_RESTART = auto()
+    """Its repair restarts a running member, so the rules for a restart apply."""
+    PRINTED_ONCE = auto()
+    """Members with the same message share one line of the text output."""
+    NOT_IN_PREVIEW = auto()
+    """A preview omits it, because another warning or the planned resources show the same."""
+    NEEDS_CONNECTION = auto()
+    """A preview omits it if no member is reachable from here."""
+
+
+class Condition(Flag):
+    """A condition hides the findings that it explains, because their advice would mislead."""
+
+    NONE = 0
+    FAILED_DISK = auto()
+    """The member has a finding with `Trait.DISK_FAILURE`."""
+    FAILED_PEER_DISK = auto()
+    """The member waits for a quorum while the disk of another member has failed."""
+    UNREADABLE_DISK = auto()
+    """The member's disk has I/O errors, so it looks empty."""
+    MISSING_MOUNT = auto()
+    """A disk of the member is not mounted."""
+    LOST_WRITES = auto()
+    """The member has writes that the others lost, or such a member makes it crash."""
+    RESTORE = auto()
+    """A restore has not finished."""
+    HAND_BACK = auto()
+    """A member was handed back to the former tool, which also removes the users of the timers."""
+    UPDATE = auto()
+    """An update has not finished, so its last steps have not run."""
+    CHANGING_FILES = auto()
+    """An unfinished update may have changed the member's files without a trace in the state."""
+    PENDING_RESTART = auto()
+    """The last update ended before it recorded the member's restart."""
+    CHANGING_MEMBERSHIP = auto()
+    """An unfinished update lets the member join, rejoin, move or leave."""
+    REMOVAL = auto()
+    """An unfinished shrink or destroy removes the member."""
+
+
+class Urgency(IntEnum):
+    """Problems are fixed in this order, because an earlier one can make a later cure fail."""
+
+    SPLIT_BRAIN = auto()
+    SILENT_MAJORITY = auto()
+    """No cure on the other machines can bring the quorum back."""
+    CAUSE = auto()
+    ALARM = auto()
+    SILENT_MACHINE = auto()
+    CANNOT_RESTART = auto()
+    """An unfinished update may be waiting for the restart of that member."""
+    UNFINISHED = auto()
+    OUTAGE = auto()
+    OBSTACLE = auto()
+    """The table holds the cure back, and the steps only clear its way."""
+    UNEXPLAINED_OUTAGE = auto()
+    OTHER = auto()
+    UNEXPLAINED = auto()
+
+
+@dataclass(frozen=True)
+class FindingType:
+    """All findings with one key share this declaration."""
+
+    key: str
+    """`status --json` prints it, so it must never change."""
+    section: Section
+    meaning: str
+    """`make docs` writes this Markdown into the table of `section`."""
+    traits: Trait = Trait.NONE
+    hidden_by: Condition = Condition.NONE
+    needs: tuple[str, ...] = ()
+    """The finding is omitted if one of these parts of `agent.report.facts` is unknown."""
+    urgency: Urgency = Urgency.UNEXPLAINED
+    """The finding is at least this urgent. A known cure, an outage or a cause ranks it higher."""

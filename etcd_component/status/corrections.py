@@ -1,0 +1,36 @@
+"""Finds the edit that corrects a version or a quota which the nodes refuse. Pure."""
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.shared.members import version
+from etcd_component.shared.space import quota
+from etcd_component.status.results import Row
+
+
+def correction(rows: tuple[Row, ...]) -> Remedy | None:
+    """The edit that the nodes would accept, if the members show that they refuse the last one.
+
+    The state has the version and the quota of the last update, even if it has applied neither.
+    """
+    return _of_version(rows) or _of_quota(rows)
+
+
+def _of_version(rows: tuple[Row, ...]) -> Remedy | None:
+    voters = [row for row in rows if row.observed.is_voter and row.observed.version]
+    survey = version.Survey(tuple(row.observed for row in voters))
+    for row in voters:
+        running, wanted = row.observed.version, row.declared.version if row.declared else ""
+        if not (wanted and version.is_change(running, wanted)):
+            continue
+        change = version.Change(row.name, running, wanted, survey)
+        found = version.skip_objection(change.begin, change.desired) or version.objection(change)
+        if found:
+            return Remedy("{problem}: {fix}", problem=found.problem, fix=found.fix)
+    return None
+
+
+def _of_quota(rows: tuple[Row, ...]) -> Remedy | None:
+    for row in sorted(rows, key=lambda row: -row.observed.size):
+        seen, wanted = row.observed, row.declared.quota if row.declared else 0
+        if objection := quota.lowering_objection(row.name, seen.size, seen.quota, wanted):
+            return Remedy("{objection}. Then run {up}", objection=objection, up=UP)
+    return None

@@ -1,0 +1,30 @@
+"""Finds a leader outside its preferred zone."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import NO_REMEDY, UP, Remedy
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.status.results import ClusterView, Finding
+
+LEADER_ZONE = FindingType(
+    "leader-zone",
+    Section.MEMBERS,
+    "A note: the leader is outside [its zone](../plan/zones.md#the-leaders-zone). Run `pulumi up`"
+    " once a voter there is healthy.",
+)
+
+
+def zone_findings(view: ClusterView) -> Iterator[Finding]:
+    """Note a leader outside its zone. That slows writes at most, so it is no problem."""
+    zones, rows = view.cluster.zones, view.rows
+    leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
+    if not zones.leader or not leader or zones.preferred([leader]):
+        return
+    problem, remedy = f"it is the leader, but is not in zone {zones.leader}", NO_REMEDY
+    if zones.preferred(row.name for row in rows if row.observed.is_voter and row.observed.healthy):
+        remedy = Remedy(
+            "run {up}, which hands the leadership over unless it applies a plan", up=UP
+        ).as_partial()
+    else:
+        problem += ", which has no healthy voter"
+    yield Finding(LEADER_ZONE, problem, remedy, leader, note=True)
