@@ -89,7 +89,7 @@ def _clusters(text: str) -> list[dict[str, Any]]:
 
 def _step(fields: Mapping[str, Any]) -> Step:
     if fields["kind"] == "edit":
-        value = fields["value"] if fields["change"] == "set" else Change(fields["change"])
+        value = Change(fields["change"]) if fields["value"] is None else fields["value"]
         return Edit(fields["parameter"], value, fields["instance"])
     if fields["kind"] == "command":
         return Command(fields["line"], fields["instance"])

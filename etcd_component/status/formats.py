@@ -299,7 +299,7 @@ def _step_json(step: Step) -> dict[str, Any]:
     details: dict[str, Any]
     if isinstance(step, Edit):
         change = step.value.value if isinstance(step.value, Change) else "set"
-        value = step.value if change == "set" else None
+        value = None if isinstance(step.value, Change) else step.value
         details = {"kind": "edit", "parameter": step.parameter, "change": change, "value": value}
     elif isinstance(step, Command):
         details = {"kind": "command", "line": step.line}

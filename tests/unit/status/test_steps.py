@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 from typing import Any
 
 from etcd_component.advice.terms import Terms
@@ -29,7 +30,7 @@ def steps(observation: Observation) -> dict[str, list[dict[str, Any]]]:
     return {finding["key"]: finding["steps"] for finding in cluster["findings"]}
 
 
-def edit(parameter: str, value: int, instance: str) -> dict[str, Any]:
+def edit(parameter: str, value: int | None, instance: str) -> dict[str, Any]:
     return dict(kind="edit", parameter=parameter, change="set", value=value, instance=instance)  # noqa: C408
 
 
@@ -62,3 +63,11 @@ def test_only_our_own_terms_are_translated_for_a_program_with_arguments(well) ->
     broken = with_facts(well, 2, unit="failed", crash="etcd_data {x}", crash_kind="data")
     (finding,) = analyze(broken).findings
     assert "etcd_data {x}; raise `rejoin` to remove it" in render(finding.line, Terms.ARGUMENTS)
+
+
+def test_an_edit_whose_value_the_reader_chooses_has_the_value_null(well) -> None:
+    lost = well
+    for seq in (1, 2, 3):
+        lost = with_facts(with_status(lost, seq, error="refused"), seq, stage="lost", unit="failed")
+    (cluster,) = json.loads(json.dumps(formats.as_json("test", [analyze(lost)])))["clusters"]
+    assert edit("etcd_restore", None, "") in cluster["fix"]
