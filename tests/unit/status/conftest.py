@@ -1,8 +1,9 @@
-"""The observation that the tests of findings start from."""
+"""The cluster and the observation that the tests of the status start from."""
 
 import pytest
 
 from etcd_component.status import desired
+from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.results import Observation
 from tests.unit.recording import cluster
 from tests.unit.status.observations import exported, healthy
@@ -12,3 +13,9 @@ from tests.unit.status.observations import exported, healthy
 def well() -> Observation:
     """Three healthy voters."""
     return healthy(desired.read(exported(cluster(3)), "test")[0])
+
+
+@pytest.fixture(scope="module")
+def three() -> DesiredCluster:
+    (desired_cluster,) = desired.read(exported(cluster(3)), "test")
+    return desired_cluster

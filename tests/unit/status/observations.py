@@ -26,6 +26,7 @@ from etcd_component.status.results import Observation
 from tests.unit.observed import answering
 from tests.unit.recording import SECRET, Registered, cluster, recorded
 
+BASTION = model.Login("gate", 2222, "ops", False, "GATE KEY", None, False, "ssh-ed25519 GATE")
 NOW = 1_800_000_000.0
 DAY = 86400
 NO_LEADER = {"healthy": False, "reason": "RAFT NO LEADER", "has_leader": False, "is_leader": False}
