@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import absent, preferred_leaders, requests
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
@@ -20,26 +20,30 @@ _NO_PASSWORD = b'{"name": "root"}\n'
 """The command `space` does not log in."""
 
 
-def with_absent_marked(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    """The cluster with the instances marked that the update leaves out. Raises InvalidInventory."""
+def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
+    """Mark the instances that the update leaves out.
+
+    If the others must restart without them, also return all members as one of the others sees them.
+    """
+    previous, cluster = plan.previous, plan.cluster
     if requests.only_removes_clients(previous, cluster):
         reached = _those(_is_up, cluster.present)
         down = [each for each in cluster.present if each not in reached]
         # The first voter deletes the users. If it seems down, the fault may be in `ssh` here.
-        return absent.without(cluster, down) if cluster.voters[0] in reached else cluster
-    asked = absent.to_ask(previous, cluster)
+        return (absent.without(cluster, down) if cluster.voters[0] in reached else cluster), ()
+    asked = absent.to_ask(plan)
     reached = _those(_is_up, asked)
     usable = _those(_has_its_disks, reached)
     if usable == asked:
-        return cluster
+        return cluster, ()
     members = _members(previous.owner, usable)
     silent = [each.name for each in asked if each not in usable]
-    try:
-        return absent.left_out(previous, cluster, silent, members) if members else cluster
-    except InvalidInventory:
-        if reached == asked:
-            return cluster  # The node refuses by itself, and names the mount.
-        raise
+    marked = absent.left_out(previous, cluster, silent, members) if members else cluster
+    if marked is cluster:
+        return cluster, ()
+    if reached == asked and absent.restart_ruling(cluster, members).is_refused:
+        return cluster, ()  # The node refuses by itself, and names the mount.
+    return marked, members
 
 
 def with_kept_preferences(previous: ClusterRecord, cluster: Cluster) -> Cluster:

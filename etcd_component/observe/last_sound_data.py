@@ -3,40 +3,46 @@
 A member that leaves cannot see the disks of the others, so the program asks their nodes.
 """
 
+from collections.abc import Iterator
+from dataclasses import replace
+
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
-from etcd_component.plan import restore
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import Login
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 
 
-def refusal(previous: ClusterRecord, cluster: Cluster) -> str:
-    """Why no member may leave; empty unless the nodes show that the last sound data would go."""
-    leaving = [previous.of(name) for name in previous.leaving(cluster)]
-    if not leaving or restore.pending(previous, cluster):
-        return ""
-    for voter in cluster.voters:
+def observed(stack: StackPlan) -> StackPlan:
+    """Return the plan with the voters whose data is damaged, and the sound members that leave."""
+    damaged: list[str] = []
+    sound: list[str] = []
+    for plan in stack.clusters:
+        if plan.leaving and not plan.restore:
+            damaged += (voters := [*_damaged_voters(plan)])
+            if len(voters) == len(plan.cluster.voters):
+                sound += _sound_leavers(plan)
+    return replace(stack, observed=replace(stack.observed, damaged_data=damaged, sound_data=sound))
+
+
+def _damaged_voters(plan: ClusterPlan) -> Iterator[str]:
+    """Ask one voter after another, until one may have sound data."""
+    for voter in plan.cluster.voters:
+        member = plan.members[voter.name]
         # A voter that joins or rejoins has new data before any member leaves.
-        if voter in previous.joining(cluster) or previous.rejoins(voter):
-            return ""
-        facts = _facts(cluster, voter.data_dir, voter.node.login)
+        if member in plan.joining or member.rejoins:
+            return
+        facts = _facts(plan.cluster, voter.data_dir, voter.node.login)
         if facts is None or not _is_damaged(facts):
-            return ""
-    sound = [
-        each.name
-        for each in leaving
-        if (facts := _facts(cluster, each.data_dir, each.claimed_with))
-        if facts.stage == "joined" and not _is_damaged(facts)
-    ]
-    if not sound:
-        return ""
-    return (
-        f"{join_words(sound)} cannot leave: {join_words(each.name for each in cluster.voters)}"
-        " could not start again, so no voter would have complete data on its disk. Nothing was"
-        " removed. Fix: undo the removal, and follow `etcd-cluster status` first"
-    )
+            return
+        yield voter.name
+
+
+def _sound_leavers(plan: ClusterPlan) -> Iterator[str]:
+    for each in (plan.previous.of(member.name) for member in plan.leaving):
+        facts = _facts(plan.cluster, each.data_dir, each.claimed_with)
+        if facts and facts.stage == "joined" and not _is_damaged(facts):
+            yield each.name
 
 
 def _facts(cluster: Cluster, data_dir: str, login: Login | None) -> Facts | None:

@@ -7,13 +7,14 @@ from collections.abc import Mapping, Sequence
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import removals
+from etcd_component.plan.observations import Occupants
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import nodes
 
 
-def observed(previous: StackRecord, clusters: Sequence[Cluster]) -> removals.Occupants:
+def observed(previous: StackRecord, clusters: Sequence[Cluster]) -> Occupants:
     """What the contested machines answer. Usually there are none, and nothing is asked."""
 
     def occupant(instance: Instance) -> str:
@@ -30,7 +31,7 @@ def observed(previous: StackRecord, clusters: Sequence[Cluster]) -> removals.Occ
     }
 
 
-def among(previous: StackRecord, facts: Mapping[str, Facts]) -> removals.Occupants:
+def among(previous: StackRecord, facts: Mapping[str, Facts]) -> Occupants:
     """The same from the facts of the machines of recorded instances, by their names."""
     return {
         (each.cluster, each.address): facts[name].instance

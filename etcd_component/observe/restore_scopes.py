@@ -6,13 +6,12 @@ from pathlib import Path
 
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.observe.restore_source import FoundBackup
-from etcd_component.plan import restore
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.backup import stores
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.values.sizes import MIB
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
@@ -21,12 +20,13 @@ _LARGEST = 64 * MIB
 """A node fetches the backup into its memory."""
 
 
-def with_scopes(previous: ClusterRecord, cluster: Cluster, backup: FoundBackup | None) -> Cluster:
+def with_scopes(plan: ClusterPlan, backup: FoundBackup | None) -> Cluster:
     """The cluster, whose pending restore names the scopes in the current data and in its source.
 
     What cannot be read is passed over: the restore itself looks again.
     """
-    wanted = restore.pending(previous, cluster)
+    cluster = plan.cluster
+    wanted = plan.restore.wanted if plan.restore else None
     if not wanted or wanted.done_on:
         return cluster
     found = patroni_keys.prefixes_in(Path(wanted.file)) if wanted.file else set()

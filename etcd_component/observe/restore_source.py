@@ -14,7 +14,8 @@ from pathlib import Path
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
-from etcd_component.plan import latest_backup, restore
+from etcd_component.plan import latest_backup
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
@@ -57,28 +58,28 @@ class _Answer:
     """Why the node did not answer."""
 
 
-def locate(
-    previous: ClusterRecord, cluster: Cluster, directory: Path
-) -> tuple[Cluster, FoundBackup] | None:
+def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | None:
     """The cluster with the backup and the instance that its restore begins with.
 
     None if there is none to be located. `directory` gets private keys.
     Raises InvalidInventory if no node finds it, if it is ambiguous, or if it cannot be restored.
     """
-    wanted = restore.pending(previous, cluster)
-    is_on_nodes = wanted and (wanted.backup or wanted.kept)
-    if not (wanted and is_on_nodes) or wanted.seed or restore.begun_source(previous, cluster):
+    cluster = plan.cluster
+    if not plan.restore:
+        return None
+    wanted = plan.restore.wanted
+    if not (wanted.backup or wanted.kept) or wanted.seed or plan.restore.begun_source:
         return None
     answers = for_each(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)
     try:
-        copies = _copies(previous, cluster, wanted, answers)
-        chosen = _on_seed(copies, restore.begun_at(previous, cluster), wanted.number)
+        copies = _copies(plan.previous, cluster, wanted, answers)
+        chosen = _on_seed(copies, plan.restore.begun_at, wanted.number)
         _require_usable(cluster, wanted, chosen.entry)
     except InvalidValue as invalid:
         error = InvalidValue(
             Text("{etcd_restore}: {problem}", problem=invalid.problem), invalid.fix
         )
-        raise InvalidInventory([error.at(f"cluster {cluster.name}")]) from None
+        raise InvalidInventory([error.at(plan.place)]) from None
     located = replace(
         wanted,
         backup=wanted.backup and chosen.entry.name,

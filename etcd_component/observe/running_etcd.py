@@ -2,41 +2,28 @@
 
 import socket
 
-from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Instance
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
 from etcd_component.shared.adoption.found import Found, Request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.inspection import inspect
 
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
 
 
-def warning(previous: ClusterRecord, cluster: Cluster) -> str:
-    """Empty unless the cluster is new, is not to be adopted, and meets a running etcd."""
-    if cluster.settings.adopt or not previous.available or previous.instances:
-        return ""
-    present = cluster.present
+def observed(plan: ClusterPlan) -> list[str]:
+    """Return the instances that meet a running etcd, if their cluster is new and adopts none."""
+    if plan.cluster.settings.adopt or not plan.previous.available or plan.previous.instances:
+        return []
+    present = plan.cluster.present
     asked = [each for each, may in zip(present, for_each(_may_run, present), strict=True) if may]
     answers = inspect([each.node for each in asked], Request(), _INSPECT_SECONDS)
-    occupied = [
-        instance.node.address
+    return [
+        instance.name
         for instance, answer in zip(asked, answers, strict=True)
         if any(_is_in_the_way(found, instance) for found in answer.running)
     ]
-    if not occupied:
-        return ""
-    hosts = " ".join(instance.node.login.host for instance in present)
-    return Text(
-        "cluster {name}: etcd already runs on {occupied}, with ports or data that a new cluster"
-        " cannot share. Leave it running, and run `etcd-cluster inspect {hosts}`, which changes"
-        " nothing. It prints the {inventory} to use: with {etcd_adopt} if that cluster can be"
-        " adopted, else of a new cluster beside it (see `etcd-cluster help move-patroni`)",
-        name=cluster.name,
-        occupied=", ".join(occupied),
-        hosts=hosts,
-    )
 
 
 def _may_run(instance: Instance) -> bool:

@@ -11,9 +11,8 @@ import time
 from dataclasses import dataclass
 from threading import Thread
 
-from etcd_component.advice.text import Text, either
 from etcd_component.inventory import Configuration
-from etcd_component.model.resource_names import MONITOR
+from etcd_component.plan.observations import SilentPort
 from etcd_component.ssh.offer import GREETING
 
 SECONDS = 8.0
@@ -42,35 +41,9 @@ class _Port:
             self.silent = True
             self.silent = not _sends_banner(connected, deadline)
 
-    def message(self) -> str:
-        """The problem, the machine, and the fix."""
-        address = f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-        users = ", ".join("the monitor" if name == MONITOR else name for name in self.users)
-        subject = f"{users} at {address}"
-        if self.is_bastion:
-            subject = f"the bastion {address} of {users}"
-            fix = Text("({etcd:sshBastion}, or ProxyJump in ~/.ssh/config)")
-        elif self.users == [MONITOR]:
-            fix = Text(
-                "in {etcd_monitor}; if it is gone for good, set `{lost}` there",
-                lost=either("lost: true", "lost=True"),
-            )
-        else:
-            fix = Text(
-                "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
-            )
-        return Text(
-            "{subject} accepts connections but shows no SSH banner within {seconds:.0f} seconds:"
-            " the machine hangs, or another program has that port. Restart the machine, or correct"
-            " its address or port {fix}",
-            subject=subject,
-            seconds=SECONDS,
-            fix=fix,
-        )
 
-
-def silent_ports(configuration: Configuration) -> list[str]:
-    """A message for each silent SSH port, checked in parallel. Lost machines are left out."""
+def silent_ports(configuration: Configuration) -> list[SilentPort]:
+    """Try all SSH ports in parallel, and return the silent ones. Lost machines are left out."""
     deadline, ports = time.monotonic() + SECONDS, dict[tuple[str, int], _Port]()
     for name, node in configuration.nodes.items():
         hop, is_bastion = node.login.first_hop, node.login.bastion is not None
@@ -82,7 +55,11 @@ def silent_ports(configuration: Configuration) -> list[str]:
         check.start()
     for check in checks:
         check.join(max(0.0, deadline - time.monotonic()))
-    return [port.message() for port in ports.values() if port.silent]
+    return [
+        SilentPort(port.host, port.port, tuple(port.users), port.is_bastion, SECONDS)
+        for port in ports.values()
+        if port.silent
+    ]
 
 
 def _sends_banner(connected: socket.socket, deadline: float) -> bool:

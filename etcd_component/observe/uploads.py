@@ -6,31 +6,23 @@ Pulumi's plugin uploads by SFTP, and its errors name neither the cause nor a fix
 import contextlib
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from etcd_component.advice.text import Text
-from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster, Instance, resource_names
-from etcd_component.plan import restore
+from etcd_component.model import resource_names
+from etcd_component.plan.observations import UploadTrial
+from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.machine import MachineRecord
-from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.facts import document_in
 
 _SECONDS: Final = 15
 _DIAL_SECONDS: Final = 2
-_OTHER_LOGIN: Final = Text(
-    "log in as a user who has sudo, your key and a home on a local disk: set {etcd:sshUser}, or"
-    " {ansible_user} on this {host}"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,54 +41,37 @@ class Upload:
         return self.private + self.archive
 
 
-def obstacles(
-    configuration: Configuration, previous: StackRecord, *, is_preview: bool
-) -> list[str]:
-    """A message for each reason why an upload would fail. A preview waits for no new machine."""
+def observed(stack: StackPlan) -> dict[str, UploadTrial]:
+    """Try each machine that gets an upload. A preview waits for no new machine."""
     uploads = {
         name: upload
-        for name, record, upload in _planned(configuration, previous)
-        if upload.size and (record.is_claimed or not is_preview)
+        for name, record, upload in _planned(stack)
+        if upload.size and (record.is_claimed or not stack.run.is_preview)
     }
-    return [
-        f"{name} ({uploads[name].login.host}): " + fault
-        for name, found in zip(uploads, for_each(faults, uploads.values()), strict=True)
-        for fault in found
-    ]
+    return dict(zip(uploads, for_each(trial, uploads.values()), strict=True))
 
 
-def _planned(
-    configuration: Configuration, previous: StackRecord
-) -> Iterator[tuple[str, MachineRecord, Upload]]:
-    for cluster in configuration.clusters:
-        record = previous.cluster(cluster.name)
-        for instance in (each for each in cluster.present if not each.is_absent):
-            yield instance.name, record.of(instance.name), planned(record, cluster, instance)
-    if node := configuration.nodes.get(resource_names.MONITOR):
-        machine = previous.monitor.of(resource_names.monitor_on(node.address))
+def _planned(stack: StackPlan) -> Iterator[tuple[str, MachineRecord, Upload]]:
+    for plan in stack.clusters:
+        for member in (each for each in plan.present if not each.instance.is_absent):
+            yield member.name, plan.previous.of(member.name), planned(plan, member)
+    if node := stack.configuration.nodes.get(resource_names.MONITOR):
+        machine = stack.previous.monitor.of(resource_names.monitor_on(node.address))
         size = len(agent_file.agent()) if _lacks_agent(machine) else 0
         yield resource_names.MONITOR, machine, Upload(node.login, size)
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Upload:
-    """What the next update copies to the machine of an instance."""
-    record, settings = previous.of(instance.name), cluster.settings
-    wanted = restore.pending(previous, cluster)
-    is_afresh = (
-        record.claim is None
-        or (record.config is None and Operation.DESTROY in previous.under_way)
-        or previous.reinstalls(instance)
-        or previous.repairs(instance)
-        or previous.moves(instance)
-        or (wanted is not None and wanted.number != record.claim.counters.restored)
-    )
+def planned(plan: ClusterPlan, member: MemberPlan) -> Upload:
+    """Return what the update copies to the machine of an instance."""
+    record, settings, restore = plan.previous.of(member.name), plan.cluster.settings, plan.restore
+    is_afresh = member.node.is_reinstalled
     private = len(agent_file.agent()) if is_afresh or _lacks_agent(record) else 0
-    if is_afresh and wanted and wanted.file and restore.seed(previous, cluster) == instance.name:
-        private += _size(wanted.file)
+    if is_afresh and restore and restore.wanted.file and restore.seed == member.name:
+        private += _size(restore.wanted.file)
     has_version = record.binary is not None and record.binary.version == settings.version
     needs_archive = settings.install == "upload" and (is_afresh or not has_version)
-    archive = settings.archive_file_for(instance.arch) if needs_archive else None
-    return Upload(instance.node.login, private, _size(archive) if archive else 0)
+    archive = settings.archive_file_for(member.instance.arch) if needs_archive else None
+    return Upload(member.instance.node.login, private, _size(archive) if archive else 0)
 
 
 def _lacks_agent(machine: MachineRecord) -> bool:
@@ -109,37 +84,26 @@ def _size(file: str) -> int:
     return 0
 
 
-def faults(upload: Upload) -> list[str]:
-    """Why it would fail, each with its fix. None if the login fails, which others report."""
+def trial(upload: Upload) -> UploadTrial:
+    """Find out why an upload would fail. A failed login does not count: other checks report it."""
     try:
         with client.prepared(upload.login, dial_seconds=_DIAL_SECONDS) as node:
-            return list(_faults(node, upload))
+            return _trial(node, upload)
     except InspectionError:
-        return []
+        return UploadTrial()
 
 
-def _faults(node: SshClient, upload: Upload) -> Iterator[str]:
+def _trial(node: SshClient, upload: Upload) -> UploadTrial:
     printed, seen = _look(node, upload)
-    if seen["home"]:
-        yield Text(
-            "no file can be uploaded, because {home}. Fix: {cure}{other}",
-            home=seen["home"],
-            cure=seen["cure"] and f"{seen['cure']}; or ",
-            other=_OTHER_LOGIN,
-        )
+    found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
     if not (printed or seen["sftp"]):
-        return
+        return found
     # Only a trial is proof: `internal-sftp` needs no shell, and sshd runs no ~/.ssh/rc for SFTP.
     works, printed = client.try_sftp(node, _SECONDS)
     if printed:
         line = printed.strip().partition("\n")[0][:80]
-        yield (
-            f"the login prints {line!r} before SFTP starts, so no file can be uploaded. That comes"
-            f" from {_look(node, upload, line)[1]['source']}. Fix: delete the command that prints"
-            " it, or send its output to standard error"
-        )
-    elif seen["sftp"] and not works:
-        yield f"uploads need SFTP, but {seen['sftp']}. Reload sshd only if `sshd -t` passes"
+        return replace(found, greeting=line, greeting_source=_look(node, upload, line)[1]["source"])
+    return found if works else replace(found, sftp_fault=seen["sftp"])
 
 
 def _look(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:

@@ -12,9 +12,9 @@ from dataclasses import replace
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
-from etcd_component.plan import adoption, moves, restore
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -23,20 +23,19 @@ from etcd_component.shared.space import defrag
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def to_ask(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
+def to_ask(plan: ClusterPlan) -> list[Instance]:
     """The members, if the update may bring them a higher quota; else none.
 
     The state does not say which quota an interrupted rollout has left them with.
     """
-    needs_all = (adoption.pending, restore.pending, moves.unfinished)
-    if any(is_under_way(previous, cluster) for is_under_way in needs_all):
+    if plan.adopting or plan.restore or plan.moving:
         return []
-    if Operation.DESTROY in previous.under_way:
+    if plan.unfinished_destroy:
         return []  # The steps that the destroy has deleted are created again on every machine.
-    members = [each for each in cluster.present if each.name in previous.members]
-    applied = (previous.of(each.name) for each in members)
+    members = [each.instance for each in plan.staying]
+    applied = (plan.previous.of(each.name) for each in members)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
-    is_raised = any(has_lower_quota(previous, cluster, each) for each in members)
+    is_raised = any(has_lower_quota(plan.previous, plan.cluster, each) for each in members)
     return members if is_raised or is_interrupted else []
 
 
@@ -55,7 +54,7 @@ def left_out(
     """The cluster with its absent instances marked.
 
     `silent` are the instances that accept no SSH login or lack a disk, and `members` is what
-    another one sees. Raises InvalidInventory if the others could not restart without them.
+    another one sees.
     """
     # A member that runs on with its former quota would raise NOSPACE again at once.
     running = {each.name for each in members if not each.error}
@@ -64,18 +63,6 @@ def left_out(
     has_missed_it = all(has_lower_quota(previous, cluster, each) for each in absent)
     if not absent or not (is_raised or has_missed_it):
         return cluster
-    lost = {each.name for each in cluster.instances if each.lost}
-    voters = [each for each in members if each.is_voter and each.name not in lost]
-    troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    ruling = table.in_trouble(Operation.RAISE_QUOTA, troubles)
-    if ruling.is_refused:
-        problem = Text(
-            "no member can restart with a higher {etcd_quota} while {reason} ({down})",
-            reason=ruling.reason,
-            down=defrag.absent(voters),
-        )
-        where = f"cluster {cluster.name}"
-        raise InvalidInventory([ConfigurationError(where, problem, ruling.named(ruling.remedy))])
     return without(cluster, absent)
 
 
@@ -85,20 +72,45 @@ def without(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
     return replace(cluster, instances=tuple(marked))
 
 
-def warnings(cluster: Cluster) -> Iterator[str]:
-    """What the update does not do for its absent instances."""
-    if not (names := [each.name for each in cluster.instances if each.is_absent]):
+def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a higher quota if the other members could not restart without the absent ones."""
+    for name, members in stack.observed.beside_absent.items():
+        plan = stack.cluster(name)
+        if (ruling := restart_ruling(plan.cluster, members)).is_refused:
+            text = Text(
+                "no member can restart with a higher {etcd_quota} while {reason} ({down})",
+                reason=ruling.reason,
+                down=defrag.absent(_voters(plan.cluster, members)),
+            )
+            yield Problem(plan.place, text, ruling.named(ruling.remedy))
+
+
+def restart_ruling(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Ruling:
+    """Ask the table whether the members that run may restart with a higher quota."""
+    voters = _voters(cluster, members)
+    troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
+    return table.in_trouble(Operation.RAISE_QUOTA, troubles)
+
+
+def _voters(cluster: Cluster, members: Sequence[ObservedMember]) -> list[ObservedMember]:
+    lost = {each.name for each in cluster.instances if each.lost}
+    return [each for each in members if each.is_voter and each.name not in lost]
+
+
+def skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of the instances that the update leaves out."""
+    if not (names := [each.name for each in plan.cluster.instances if each.is_absent]):
         return
-    yield Text(
-        "cluster {cluster}: this update leaves out {names}, because a higher {etcd_quota} or the"
-        " removal of a client must not wait for a machine without a working login or disk;"
-        " `etcd-cluster status` shows the cause. {fix}",
-        cluster=cluster.name,
+    text = Text(
+        "this update leaves out {names}, because a higher {etcd_quota} or the removal of a client"
+        " must not wait for a machine without a working login or disk; `etcd-cluster status`"
+        " shows the cause",
         names=join_words(names),
-        fix=Remedy(
-            "Run {up} as soon as a machine is back: its member may raise NOSPACE again with a"
-            " former quota, and accepts the certificates that were revoked meanwhile. If it is"
-            " gone for good, set {etcd_lost:true} on its {host}",
-            up=UP,
-        ),
     )
+    remedy = Remedy(
+        "Run {up} as soon as a machine is back: its member may raise NOSPACE again with a former"
+        " quota, and accepts the certificates that were revoked meanwhile. If it is gone for good,"
+        " set {etcd_lost:true} on its {host}",
+        up=UP,
+    )
+    yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")

@@ -7,22 +7,23 @@ from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
-from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """The edits that would turn authentication off, or need a certificate that cannot be issued."""
+def unsupported_edits(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse edits that turn authentication off, or need a certificate that cannot be issued."""
     # When an adoption begins, its inspection compares the inventory with the members.
-    if not cluster.settings.adopt or previous.adoption.has_begun:
-        yield from _auth(previous, cluster)
-        yield from _certificates(previous, cluster)
+    if not plan.cluster.settings.adopt or plan.previous.adoption.has_begun:
+        yield from _auth(plan)
+        yield from _certificates(plan)
 
 
-def _auth(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    if not (cluster.settings.requires_login or previous.adoption.is_auth_off):
-        yield Finding(
+def _auth(plan: ClusterPlan) -> Iterator[Problem]:
+    if not (plan.cluster.settings.requires_login or plan.previous.adoption.is_auth_off):
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_auth} is false, but authentication can only stay off after an adoption,"
                 " until it is turned on"
@@ -35,12 +36,14 @@ def _auth(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _certificates(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
+def _certificates(plan: ClusterPlan) -> Iterator[Problem]:
+    cluster = plan.cluster
     if not cluster.settings.keeps_certificates:
         return
-    record = previous.adoption.found
-    if record is None or previous.has_issued_certificates:
-        yield Finding(
+    record = plan.previous.adoption.found
+    if record is None or plan.previous.has_issued_certificates:
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_ca_key} is required while the CA of {etcd_ca_cert} signs, because the"
                 " members have no certificates from before an adoption"
@@ -48,7 +51,8 @@ def _certificates(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding
             by_hand(Action.OTHER, Text("set it as a secret, or restore {etcd_ca_signing}")),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "no certificate can be issued for {new} without {etcd_ca_key}", new=join_words(new)
             ),
@@ -56,34 +60,38 @@ def _certificates(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding
         )
 
 
-def warnings(previous: ClusterRecord, cluster: Cluster, now: datetime) -> Iterator[str]:
-    """What every preview and update repeats; `now` must have a time zone."""
-    settings = cluster.settings
-    if not settings.requires_login:
-        yield (
-            Text(
-                "cluster {name}: authentication is off, so any client with a certificate has full"
-                " access. Declare the clients in {etcd_clients}, give them their logins, then set"
-                " {etcd_auth:true}",
-                name=cluster.name,
-            )
+def authentication_is_off(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn in every preview and update until authentication is on."""
+    if not plan.cluster.settings.requires_login:
+        text = "authentication is off, so any client with a certificate has full access"
+        remedy = Remedy(
+            "Declare the clients in {clients}, {logins}, then set {auth}",
+            clients=Edit("etcd_clients", Change.SET),
+            logins=by_hand(Action.OTHER, "give them their logins"),
+            auth=Edit("etcd_auth", True),
         )
-    kept = previous.pki.kept_certificates if settings.keeps_certificates else {}
+        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
+
+
+def expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of kept certificates that are due for a renewal, which needs the key of their CA."""
+    settings = plan.cluster.settings
+    kept = plan.previous.pki.kept_certificates if settings.keeps_certificates else {}
     ends = {name: first.end for name, pem in kept.items() if (first := certificates.first(pem))}
-    limit = now + timedelta(days=settings.cert_renew_days)
-    if due := {name: end for name, end in ends.items() if end <= limit.timestamp()}:
-        end = datetime.fromtimestamp(min(due.values()), UTC)
-        yield (
-            Text(
-                "cluster {name}: the kept certificates of {due} are not renewed, and the first"
-                " {expires} on {end:%Y-%m-%d}. Fix: set {etcd_ca_key}, or {rotate}",
-                name=cluster.name,
-                due=join_words(due),
-                expires="expired" if end < now else "expires",
-                end=end,
-                rotate=_rotate(cluster),
-            )
+    limit = plan.now + timedelta(days=settings.cert_renew_days).total_seconds()
+    if due := {name: end for name, end in ends.items() if end <= limit}:
+        end = min(due.values())
+        expires = "expired" if end < plan.now else "expires"
+        text = (
+            f"the kept certificates of {join_words(due)} are not renewed, and the first {expires}"
+            f" on {datetime.fromtimestamp(end, UTC):%Y-%m-%d}"
         )
+        remedy = Remedy(
+            "set {key}, or {rotate}",
+            key=Edit("etcd_ca_key", Change.SET),
+            rotate=_rotate(plan.cluster),
+        )
+        yield Problem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")
 
 
 def _rotate(cluster: Cluster) -> str:

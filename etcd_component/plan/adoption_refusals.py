@@ -4,32 +4,34 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, releases
+from etcd_component.model import releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption as adoptions
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.state.records.cluster import ClusterRecord
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """The problems that the state shows, without a look at the nodes."""
+def ruled_out(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse what the state rules out, without a look at the nodes."""
+    previous = plan.previous
     recorded = previous.adoption.found
     if recorded and previous.adoption.is_finished:
-        yield from _finished(previous, cluster, recorded)
+        yield from _finished(plan, recorded)
         return
-    if cluster.settings.adopt and not recorded:
-        yield from _own_cluster(previous, cluster)
-    if adoptions.is_undecided(previous, cluster):
-        yield from _lost(cluster)
+    if plan.cluster.settings.adopt and not recorded:
+        yield from _own_cluster(plan)
+    if adoptions.is_undecided(previous, plan.cluster):
+        yield from _lost(plan)
 
 
-def _own_cluster(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
+def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
     """The stack has created the cluster, or has begun to."""
-    if previous.members or Operation.DESTROY in previous.under_way:
-        yield Finding(
+    if plan.previous.members or plan.unfinished_destroy:
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
             ),
@@ -38,8 +40,11 @@ def _own_cluster(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]
                 edit=Edit("etcd_adopt", Change.DELETE),
             ),
         )
-    elif claimed := [each.name for each in cluster.present if previous.of(each.name).claim]:
-        yield Finding(
+    elif claimed := [
+        each.name for each in plan.cluster.present if plan.previous.of(each.name).claim
+    ]:
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_adopt} is set, but an earlier update has installed {claimed} for a new"
                 " cluster",
@@ -52,10 +57,11 @@ def _own_cluster(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]
         )
 
 
-def _lost(cluster: Cluster) -> Iterator[Finding]:
-    lost = [each.name for each in cluster.instances if each.lost]
+def _lost(plan: ClusterPlan) -> Iterator[Problem]:
+    lost = [each.name for each in plan.cluster.instances if each.lost]
     if lost and (ruling := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "only running members can be adopted, but {etcd_lost} is set for {names}",
                 names=join_words(lost),
@@ -71,10 +77,11 @@ def _lost(cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _finished(previous: ClusterRecord, cluster: Cluster, recorded: Adoption) -> Iterator[Finding]:
-    settings = cluster.settings
+def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
+    settings = plan.cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_adopt} is {adopt}, but this stack has adopted {cluster_id}",
                 adopt=settings.adopt,
@@ -85,9 +92,10 @@ def _finished(previous: ClusterRecord, cluster: Cluster, recorded: Adoption) -> 
                 edit=Edit("etcd_adopt", Change.DELETE),
             ),
         )
-    new = [each.name for each in cluster.present if not previous.of(each.name).binary]
+    new = [each.name for each in plan.cluster.present if not plan.previous.of(each.name).binary]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
-        yield Finding(
+        yield Problem(
+            plan.place,
             f"the checksum of etcd {settings.version} is unknown, so it cannot be installed for"
             f" {join_words(new)}",
             releases.how_to_add(settings.version),

@@ -11,7 +11,8 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, ca_use, ca_way
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -38,20 +39,24 @@ def takes_a_step(previous: ClusterRecord, cluster: Cluster) -> bool:
     return pki.is_certified and (changes_signer or changes_trust)
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if the edit would cut off members or clients, with all steps that it skips."""
-    # A new cluster has no clients or members to cut off.
-    if not previous.pki.is_certified:
+def skips_steps(previous: ClusterRecord, cluster: Cluster) -> bool:
+    """Tell whether the edit would cut off members or clients. A new cluster has none."""
+    return previous.pki.is_certified and bool(
+        _early_signer(previous, cluster) or _early_removal(previous, cluster)
+    )
+
+
+def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an edit that skips steps of a rotation, and name all of them."""
+    previous, cluster = plan.previous, plan.cluster
+    if not skips_steps(previous, cluster):
         return
-    settings = cluster.settings
-    if problem := _early_signer(previous, cluster):
-        if settings.keeps_certificates and settings.issuer != 1:
-            yield _other_issuer(cluster)
-            return
+    early_signer = _early_signer(previous, cluster)
+    if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
+        yield _other_issuer(plan)
     else:
-        problem = _early_removal(previous, cluster)
-    if problem:
-        yield Finding(problem, ca_way.way(previous, cluster, may_sign=_may_sign(previous, cluster)))
+        steps = ca_way.way(previous, cluster, may_sign=_may_sign(previous, cluster))
+        yield Problem(plan.place, early_signer or _early_removal(previous, cluster), steps)
 
 
 def _may_sign(previous: ClusterRecord, cluster: Cluster) -> bool:
@@ -102,12 +107,13 @@ def _early_removal(previous: ClusterRecord, cluster: Cluster) -> str:
     )
 
 
-def _other_issuer(cluster: Cluster) -> Finding:
-    return Finding(
+def _other_issuer(plan: ClusterPlan) -> Problem:
+    return Problem(
+        plan.place,
         Text(
             "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
             " CA {issuer} cannot take its place yet",
-            issuer=cluster.settings.issuer,
+            issuer=plan.cluster.settings.issuer,
         ),
         Remedy(
             "keep that CA, by default 1, before any new one in {ca_trusted}",

@@ -13,8 +13,9 @@ from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
 from etcd_component.plan import ca_renewal
+from etcd_component.plan.problem import Problem
 from etcd_component.plan.trust import is_for_logins
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -37,48 +38,60 @@ def unfit_authorities(previous: ClusterRecord, cluster: Cluster) -> list[Authori
     return _ordinary(previous, cluster) if _is_applied(previous) else []
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if a member could take a certificate for a login that is not meant as one."""
+def ordinary_ca(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an update in which a member could take an ordinary certificate for a login."""
+    previous, cluster = plan.previous, plan.cluster
     settings, ordinary = cluster.settings, _ordinary(previous, cluster)
     runs = bool(previous.members or settings.adopt)
     if turns_on(previous, cluster) and runs:
         if ordinary or not all(map(are_for_logins, _installed(previous, cluster))):
-            yield _not_yet(previous, cluster)
+            yield _not_yet(plan)
     elif ordinary and settings.allows_cert_logins:
-        yield _unfit(cluster, ordinary[0])
+        yield _unfit(plan, ordinary[0])
 
 
-def shared_ca(clusters: Iterable[Cluster], _: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if another of the clusters issues logins with a CA that this one trusts."""
-    settings = cluster.settings
+def shared_ca(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a CA with which another cluster of the configuration issues logins."""
+    for plan in stack.clusters:
+        yield from _shared_with(plan, stack.configuration.clusters)
+
+
+def ca_of_other_calls(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a CA with which a cluster issues logins that the program has loaded separately."""
+    for plan in stack.clusters:
+        yield from _shared_with(plan, stack.run.declared)
+
+
+def _shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Problem]:
+    settings = plan.cluster.settings
     if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
         return
     for other in clusters:
         theirs = other.settings
         issues = (
-            other.name != cluster.name and theirs.allows_cert_logins and theirs.issuer == EXTERNAL
+            other.name != plan.cluster.name
+            and theirs.allows_cert_logins
+            and theirs.issuer == EXTERNAL
         )
         if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
-            yield Finding(
+            yield Problem(
+                plan.place,
                 f"cluster {other.name} has the same CA, so its clients could log in here",
                 by_hand(Action.OTHER, Text("give each cluster its own {etcd_ca_cert}, or none")),
             )
 
 
-def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """The next step while the setting is `prepare`, which by itself changes nothing."""
-    if cluster.settings.cert_logins == PREPARE:
-        yield Text(
-            "cluster {name}: no client can log in by certificate yet. After this update, {step}"
-            " (see {page})",
-            name=cluster.name,
-            step=_next_step(previous, cluster),
-            page=_PAGE,
-        )
+def only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
+    """Name the next step while the setting is `prepare`, which by itself changes nothing."""
+    if plan.cluster.settings.cert_logins == PREPARE:
+        step = by_hand(Action.OTHER, _next_step(plan))
+        remedy = Remedy("After this update, {step} (see {page})", step=step, page=_PAGE)
+        text = "no client can log in by certificate yet"
+        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
 
 
-def _next_step(previous: ClusterRecord, cluster: Cluster) -> str:
-    settings, ordinary = cluster.settings, _ordinary(previous, cluster)
+def _next_step(plan: ClusterPlan) -> str:
+    settings, ordinary = plan.cluster.settings, _ordinary(plan.previous, plan.cluster)
     new = [each for each in settings.authorities if each not in ordinary]
     if not ordinary:
         return Text("you can set {etcd_cert_logins:true}")
@@ -108,14 +121,14 @@ def _installed(previous: ClusterRecord, cluster: Cluster) -> set[str]:
     return {*on_nodes, bundle, *previous.pki.signers} - {""}
 
 
-def _not_yet(previous: ClusterRecord, cluster: Cluster) -> Finding:
+def _not_yet(plan: ClusterPlan) -> Problem:
     problem = Text(
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
         " {risk}, and any Patroni would be cut off",
         risk=_RISK,
     )
-    signers = previous.pki.signers
-    if all(map(are_for_logins, signers)) and not _ordinary(previous, cluster):
+    signers = plan.previous.pki.signers
+    if all(map(are_for_logins, signers)) and not _ordinary(plan.previous, plan.cluster):
         step = Remedy("run {up} to remove that CA", up=UP)
     else:
         step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")
@@ -125,12 +138,13 @@ def _not_yet(previous: ClusterRecord, cluster: Cluster) -> Finding:
         cert_logins=Edit("etcd_cert_logins", "prepare"),
         step=step,
     )
-    return Finding(problem, fix)
+    return Problem(plan.place, problem, fix)
 
 
-def _unfit(cluster: Cluster, authority: Authority) -> Finding:
+def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
     if authority == EXTERNAL:
-        return Finding(
+        return Problem(
+            plan.place,
             Text(
                 "{etcd_cert_logins} cannot be true with the CA of {etcd_ca_cert}: {risk}, and one"
                 " that is named root would be root",
@@ -146,8 +160,9 @@ def _unfit(cluster: Cluster, authority: Authority) -> Finding:
                 ),
             ),
         )
-    unused = max(each for each in cluster.settings.authorities if isinstance(each, int)) + 1
-    return Finding(
+    unused = max(each for each in plan.cluster.settings.authorities if isinstance(each, int)) + 1
+    return Problem(
+        plan.place,
         Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
         Remedy(
             "put {unused} in its place in {ca_trusted}, which generates another",

@@ -3,46 +3,94 @@
 Troubles such as a full database are seen on the machines: the preview warns, and the nodes refuse.
 """
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.model import Cluster
-from etcd_component.plan import requests
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.advice.remedy import Edit, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.plan import access, ca_renewal, requests
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, Request
 from etcd_component.shared.operations import table
-from etcd_component.shared.operations.operations import Operation, Situation
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem for each operation that must wait for another one."""
+def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse each operation that must wait for another one."""
+    previous, cluster = plan.previous, plan.cluster
     situation = previous.situation
     for request in requests.reverted(previous, cluster):
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
-            yield ruling.finding(request.denial)
+            yield Problem.at(plan.place, ruling.finding(request.denial))
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
-    asked = requests.asked(previous, cluster)
+    asked = plan.operations
     moves = any(each.operation is Operation.MOVE for each in asked)
     if moves and not requests.has_reached_version(previous, cluster):
         # No member changes its version first while another is down, as one that moves is.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
-    update = [each.operation for each in asked]
-    if found := [*_refused(situation, asked, update)]:
+    if found := [*_refused(plan, situation, asked)]:
         yield from found
     else:
         # A join that is under way waits for nothing, but that of a further member does.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
-        yield from _refused(others, requests.further(previous, cluster), update)
+        yield from _refused(plan, others, requests.further(previous, cluster))
 
 
 def _refused(
-    situation: Situation, asked: Iterable[requests.Request], update: Collection[Operation]
-) -> Iterator[Finding]:
+    plan: ClusterPlan, situation: Situation, asked: Iterable[Request]
+) -> Iterator[Problem]:
+    update = [each.operation for each in plan.operations]
     for request in asked:
         ruling = table.decide(situation, request.operation, update)
         if ruling.is_refused:
-            yield ruling.finding(request.denial)
+            yield Problem.at(plan.place, ruling.finding(request.denial))
+
+
+def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
+    """Ask the table early during an adoption, where the advice of later checks would not apply."""
+    if plan.adopting:
+        yield from must_wait(plan)
+
+
+def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse what the table holds back while the CA has expired, in one message for all edits."""
+    if not ca_renewal.has_expired(plan.previous):
+        return
+    situation = Situation(troubles=frozenset({Trouble.EXPIRED_CA}))
+    cure = () if ca_renewal.stays_expired(plan.cluster) else (Operation.REPLACE_CA,)
+    running = plan.previous.release
+    ruling = table.decide(situation, Operation.VERSION_CHANGE, cure)
+    if running and running.version != plan.cluster.settings.version and ruling.is_refused:
+        text = Text(
+            "{fault}, so no backup can be taken before {etcd_version} changes",
+            fault=ca_renewal.fault(plan.previous),
+        )
+        keep = Remedy(
+            'keep "{version}" until an update has replaced the CA',
+            edit=Edit("etcd_version", running.version),
+            version=running.version,
+        )
+        yield Problem(plan.place, text, ruling.named(keep))
+        return
+    for operation in _needing_etcd(plan):
+        if (ruling := table.decide(situation, operation, cure)).is_refused:
+            yield Problem.at(plan.place, ruling.finding("its CA has expired,"))
+            return
+
+
+def _needing_etcd(plan: ClusterPlan) -> list[Operation]:
+    """Return the operations that connect to etcd, also within a creation or an adoption."""
+    asked = {
+        Operation.RESTART: any(each.restarts for each in plan.present),
+        Operation.GROW: bool(plan.joining),
+        Operation.SHRINK: any(not each.is_retained for each in plan.leaving),
+        Operation.RESTORE: plan.restore is not None,
+        Operation.REPAIR: any(each.is_repair_raised for each in plan.present),
+        Operation.REJOIN: any(each.is_rejoin_raised for each in plan.present),
+        Operation.ACCESS_CHANGE: access.is_changed(plan.previous, plan.cluster),
+    }
+    return [operation for operation, is_asked in asked.items() if is_asked]

@@ -5,7 +5,7 @@ other nodes, and deletes the CA and root's password, so no update can continue t
 preview, the status, `destroy` and `inspect` all say so with the words of this module.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
@@ -14,7 +14,10 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -149,3 +152,18 @@ def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
         loss=found.loss,
         way=way_back(found, shares_stack=shares_stack),
     )
+
+
+def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse to update a cluster whose root password a destroy has deleted from the state."""
+    ruling = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
+    for plan in stack.clusters:
+        if not (plan.previous.has_lost_credentials and ruling.is_refused):
+            continue
+        if found := remains(plan.previous):
+            text = f"{ruling.reason}, and {found.loss}"
+            remedy = way_back(found, shares_stack=len(stack.previous.clusters) > 1)
+        else:
+            names = join_words([each.name for each in plan.previous.installed])
+            text, remedy = f"{ruling.reason}, but not uninstalled {names}", ruling.remedy
+        yield Problem(plan.place, text, ruling.named(remedy))

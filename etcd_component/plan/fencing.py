@@ -7,8 +7,8 @@ from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
-from etcd_component.plan.types import FencingPlan
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, FencingPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
 
@@ -62,11 +62,12 @@ def returning(previous: ClusterRecord, cluster: Cluster, restored: int) -> list[
     ]
 
 
-def problems(previous: ClusterRecord, cluster: Cluster, restored: int) -> Iterator[Finding]:
-    """A problem if members that were lost in restore `restored` would return with their data."""
-    missed = returning(previous, cluster, restored)
-    if missed and (fix := _way_back(previous, cluster, restored, missed)):
-        yield Finding(
+def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse members that were lost in the last restore, and would return with their data."""
+    restored, missed = plan.previous.restored, [*plan.fencing.returning]
+    if missed and (fix := _way_back(plan.previous, plan.cluster, restored, missed)):
+        yield Problem(
+            plan.place,
             f"{join_words([instance.name for instance in missed])} missed restore {restored},"
             " and cannot return with the former data; reverting the edit does not undo a restore",
             fix,

@@ -3,12 +3,13 @@
 Pulumi deletes with the scripts in the state, and a converted one has none yet.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from etcd_component.model import Cluster, Monitor, resource_names
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.plan import access
+from etcd_component.plan import access, scope
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -20,25 +21,20 @@ def pending(previous: StackRecord) -> list[str]:
     return [name for name, each in previous.clusters.items() if each.is_migrating]
 
 
-def refusals(
-    previous: StackRecord,
-    clusters: Sequence[Cluster],
-    monitor: Monitor | None,
-    *,
-    whole_stack: bool,
-) -> Iterator[ConfigurationError]:
-    """An error if something is removed. Unless `whole_stack`, the monitor may be elsewhere."""
-    declared = {cluster.name: cluster for cluster in clusters}
+def early_removal(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse any removal. The monitor counts only if no other call can declare it."""
+    previous, monitor = scope.concerned(plan), plan.configuration.monitor
+    declared = {cluster.name: cluster for cluster in plan.configuration.clusters}
     names = pending(previous)
     removed = [
         each for name in names for each in _removed(previous.cluster(name), declared.get(name))
     ]
-    if names and whole_stack:
+    if names and plan.run.whole_stack:
         removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
     rulings = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
     if refused := [(what, ruling) for what, ruling in rulings if ruling.is_refused]:
         _, first = refused[0]
-        yield ConfigurationError(
+        yield Problem(
             "the first update after the migration from release 0.1",
             f"it cannot remove {join_words([what for what, _ in refused])}",
             first.named(first.remedy),

@@ -4,14 +4,10 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Change, Edit, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.plan import restore
-from etcd_component.plan.replaced_machines import new_member
-from etcd_component.plan.types import MovePlan
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, MovePlan
 from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -64,11 +60,12 @@ def expects_data_from(previous: ClusterRecord, instance: Instance, restored: int
     )
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if no certificate can be issued for a new address."""
-    names = [each.name for each in cluster.present if previous.moves(each)]
-    if names and cluster.settings.keeps_certificates:
-        yield Finding(
+def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse a new address for which no certificate can be issued."""
+    names = [each.name for each in plan.present if each.begins_move]
+    if names and plan.cluster.settings.keeps_certificates:
+        yield Problem(
+            plan.place,
             f"{join_words(names)} cannot get a new address with the certificate from before the"
             " adoption",
             Remedy(
@@ -78,15 +75,16 @@ def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def learner_problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem for each learner that gets another peer URL, if etcd would get that wrong."""
-    if restore.pending(previous, cluster):
+def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse a learner's new peer URL if its release of etcd would get that wrong."""
+    if plan.restore:
         return  # The members of a restored cluster join anew.
-    versions = [previous.version_of(each) for each in cluster.present]
-    for instance in cluster.present:
-        applied = previous.of(instance.name)
-        if applied.is_learner and _changes_listed_url(applied, instance):
-            yield from filter(None, [learner_objection(instance.name, versions)])
+    versions = [plan.previous.version_of(each) for each in plan.cluster.present]
+    for instance in plan.cluster.present:
+        applied = plan.previous.of(instance.name)
+        moves = applied.is_learner and _changes_listed_url(applied, instance)
+        if moves and (objection := learner_objection(instance.name, versions)):
+            yield Problem.at(plan.place, objection)
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
@@ -108,39 +106,4 @@ def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
     return any(
         urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port
         for each in cluster.present
-    )
-
-
-def refusal(
-    previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy
-) -> ConfigurationError:
-    """The error for a new address at which the member's data was not found."""
-    name, location = instance.name, instance.node.address
-    former = previous.instances[name].address
-    replacement = (
-        new_member(instance, former)
-        if instance.node.resource_ids
-        else Text(
-            "delete the {line} of {former} and add {location} with a new {etcd_seq} in the same"
-            " edit: the new member joins before {name} leaves",
-            former=former,
-            location=location,
-            name=name,
-        )
-    )
-    return ConfigurationError(
-        location,
-        Text(
-            "according to the state, {name} is a member on {former} and cannot be moved to"
-            " {location}: {reason}",
-            name=name,
-            former=former,
-            location=location,
-            reason=reason,
-        ),
-        Remedy(
-            "{fix}. If this is another machine that replaces it, {replacement}",
-            fix=fix,
-            replacement=replacement,
-        ),
     )

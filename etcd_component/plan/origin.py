@@ -2,9 +2,10 @@
 
 from collections.abc import Container, Iterator, Sequence
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError
+from etcd_component.plan.problem import Problem
 from etcd_component.state.records.stack import StackRecord
 
 
@@ -15,8 +16,8 @@ def origin(instance: Instance) -> list[str]:
 
 def refusals(
     previous: StackRecord, clusters: Sequence[Cluster], refused: Container[str]
-) -> Iterator[ConfigurationError]:
-    """An error for each member whose origin in the state the inventory contradicts.
+) -> Iterator[Problem]:
+    """Refuse each member whose recorded origin the inventory contradicts.
 
     `refused` are the addresses that have an error already.
     """
@@ -29,13 +30,13 @@ def refusals(
             if not recorded:
                 continue
             error = refusal(instance, recorded, has_moved=record.has_moved(instance))
-            if error and error.location not in refused and recorded[0] not in refused:
+            if error and error.place not in refused and recorded[0] not in refused:
                 yield error
 
 
 def refusal(
     instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
-) -> ConfigurationError | None:
+) -> Problem | None:
     """Why a member cannot have this address, data directory or role; None if it can.
 
     `recorded` is its origin; empty if it is unknown. `moves` checks the address if it `has_moved`.
@@ -45,14 +46,16 @@ def refusal(
     address, data_dir, role = recorded
     name, location = instance.name, instance.node.address
     if address != location and not has_moved:
-        return ConfigurationError(
+        return Problem(
             location,
             f"according to its record, {name} is a member on {address} and cannot be moved to"
             f" {location} while the state is unknown, or has it as lost",
-            Text("restore its address, or give this machine a new {etcd_seq}"),
+            by_hand(
+                Action.UNDO_EDIT, Text("restore its address, or give this machine a new {etcd_seq}")
+            ),
         )
     if data_dir != instance.data_dir:
-        return ConfigurationError(
+        return Problem(
             location,
             Text(
                 "according to the state, {name} has its data in {data_dir}, and {etcd_data} cannot"
@@ -61,22 +64,28 @@ def refusal(
                 data_dir=data_dir,
                 instance_data_dir=instance.data_dir,
             ),
-            Text(
-                "restore {etcd_data}; or delete the {line} of {location}, run `pulumi up`, and add"
-                " it again with a new {etcd_seq} and the new {etcd_data}: the new member copies"
-                " the data from the others",
-                location=location,
+            by_hand(
+                Action.UNDO_EDIT,
+                Text(
+                    "restore {etcd_data}; or delete the {line} of {location}, run `pulumi up`, and"
+                    " add it again with a new {etcd_seq} and the new {etcd_data}: the new member"
+                    " copies the data from the others",
+                    location=location,
+                ),
             ),
         )
     if role == "voter" and instance.learner:
-        return ConfigurationError(
+        return Problem(
             location,
             f"according to the state, {name} is a voter, and etcd cannot demote a voter to a"
             " learner",
-            Text(
-                "remove {etcd_learner} from its {line}; or delete the {line} of {location}, run"
-                " `pulumi up`, and add it again with a new {etcd_seq}",
-                location=location,
+            by_hand(
+                Action.UNDO_EDIT,
+                Text(
+                    "remove {etcd_learner} from its {line}; or delete the {line} of {location}, run"
+                    " `pulumi up`, and add it again with a new {etcd_seq}",
+                    location=location,
+                ),
             ),
         )
     return None

@@ -6,20 +6,22 @@ when it has already changed others.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Login, Monitor, resource_names, resource_types
-from etcd_component.model.errors import ConfigurationError
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.machine import MachineRecord
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
 
-def refusals(
-    previous: StackRecord, configuration: Configuration, plan: SavedPlan
-) -> Iterator[ConfigurationError]:
-    """An error for each such value that differs from the state, although the plan keeps it."""
+def changed_values(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse each value that differs from the state, although the saved plan keeps it."""
+    previous, configuration, plan = stack.previous, stack.configuration, stack.run.saved_plan
+    if not plan or configuration.unknown:
+        return
     found = [
         each
         for one in configuration.clusters
@@ -28,10 +30,13 @@ def refusals(
     if configuration.monitor and not configuration.monitor.lost:
         found += _of_monitor(previous, configuration.monitor, plan)
     for subject, value in found:
-        yield ConfigurationError(
+        yield Problem(
             subject,
             Text("its {value} has changed since the plan was saved", value=value),
-            "save a new plan, which will have the new value, or update without one",
+            by_hand(
+                Action.OTHER,
+                "save a new plan, which will have the new value, or update without one",
+            ),
         )
 
 

@@ -7,10 +7,11 @@ a machine that is down keeps it until an update reaches it.
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -25,13 +26,14 @@ def is_outdated(previous: ClusterRecord, cluster: Cluster, instance: Instance) -
     return previous.of(instance.name).preferred_leaders != desired
 
 
-def warnings(cluster: Cluster) -> Iterator[str]:
-    """What the update does not do for the machines that are down."""
-    if missed := [each.name for each in cluster.instances if each.keeps_preference]:
-        yield Text(
-            "cluster {cluster}: without a working login, {names} will not learn which voters to"
-            " prefer as leader. {fix}",
-            cluster=cluster.name,
-            names=join_words(missed),
-            fix=Remedy("Run {up} when the login works again", up=UP),
+def unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of the machines that keep their former preference, because they are down."""
+    if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
+        yield Problem(
+            plan.place,
+            f"without a working login, {join_words(missed)} will not learn which voters to prefer"
+            " as leader",
+            Remedy("Run {up} when the login works again", up=UP),
+            is_warning=True,
+            separator=". ",
         )

@@ -3,37 +3,38 @@
 from collections.abc import Iterator
 
 from etcd_component.advice import clients
-from etcd_component.advice.remedy import Edit, Remedy
+from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors, versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
-from etcd_component.plan import adoption
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state.records.cluster import ClusterRecord
 
 _NAMED = 5
 """The number of users that a message names."""
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if this update would take the member list away from Patroni.
+def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an update that would take the member list away from Patroni.
 
     A cluster that has the fault already only gets a warning, so that it can still be repaired, and
     a half-done change of its version can be finished or reverted.
     """
-    settings = cluster.settings
-    if not (locked_out := _locked_out_patroni(settings)) or adoption.pending(previous, cluster):
+    previous = plan.previous
+    settings = plan.cluster.settings
+    if not (locked_out := _locked_out_patroni(settings)) or plan.adopting:
         return
-    running = {previous.version_of(each) for each in cluster.present}
+    running = {previous.version_of(each) for each in plan.cluster.present}
     if kept := previous.release:
         running.add(kept.version)
     former_roles = previous.declared.get("users", {})
     loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
     if settings.version not in running or loses_root or previous.adoption.is_auth_off:
-        yield locked_out
+        yield Problem.at(plan.place, locked_out)
 
 
 def check_adoption(settings: Settings) -> None:
@@ -68,23 +69,23 @@ def _locked_out_patroni(settings: Settings) -> Finding | None:
     )
 
 
-def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """One warning with the faults that affect a user, and the upgrade that ends them all."""
+def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn once of all faults that affect a user, and name the upgrade that ends them."""
+    cluster = plan.cluster
     settings = cluster.settings
     faults = [*_reading_too_much(cluster), *_calls_for_root_only(cluster)]
     if not (settings.requires_login and faults):
         return
     fixed = minors.SUPPORTED[settings.minor].reads_beyond_permission_before
     is_lenient = versions.lists_members_without_login(settings.version)
-    yield Text(
-        "cluster {name}: etcd {version} {faults}. To upgrade{when}, {how}{first}",
-        name=cluster.name,
-        version=settings.version,
-        faults=". It also ".join(faults),
-        when=" after the adoption" if adoption.pending(previous, cluster) else "",
+    advice = Text(
+        "To upgrade{when}, {how}{first}",
+        when=" after the adoption" if plan.adopting else "",
         how=_how_to_install(settings, fixed),
         first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
     )
+    text = f"etcd {settings.version} {'. It also '.join(faults)}"
+    yield Problem(plan.place, text, by_hand(Action.OTHER, advice), is_warning=True, separator=". ")
 
 
 def _reading_too_much(cluster: Cluster) -> Iterator[str]:

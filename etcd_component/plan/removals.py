@@ -5,20 +5,18 @@ A renamed cluster is for Pulumi one that is destroyed and another that is new.
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
-from types import MappingProxyType
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.plan import origin
+from etcd_component.plan import origin, scope
+from etcd_component.plan.observations import Occupants
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
-
-Occupants = Mapping[tuple[str, str], str]
-"""The instance of this stack that a machine was seen to hold, by cluster and address."""
-NOT_ASKED: Occupants = MappingProxyType({})
 
 
 def contested(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Instance]:
@@ -44,24 +42,17 @@ def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Insta
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
-def refusals(
-    previous: StackRecord,
-    clusters: Sequence[Cluster],
-    *,
-    whole_stack: bool = True,
-    occupants: Occupants = NOT_ASKED,
-) -> list[ConfigurationError]:
-    """An error for each member or cluster that is renamed, moved, or removed though protected.
-
-    Without `whole_stack`, the program may have other clusters and resources.
-    """
+def unsafe(plan: StackPlan) -> list[Problem]:
+    """Refuse each member or cluster that is renamed, moved, or removed though protected."""
+    previous, clusters = scope.concerned(plan), plan.configuration.clusters
+    occupants = plan.observed.occupants
     errors = [
         *_renumbered(previous, clusters, occupants),
-        *_renamed(previous, clusters, whole_stack=whole_stack),
+        *_renamed(previous, clusters, whole_stack=plan.run.whole_stack),
         *_moved(previous, clusters, occupants),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
-    refused = {error.location for error in errors}
+    refused = {error.place for error in errors}
     errors += origin.refusals(previous, clusters, refused)
     errors += _protected(previous, clusters, refused, occupants)
     return errors
@@ -69,7 +60,7 @@ def refusals(
 
 def _renumbered(
     previous: StackRecord, clusters: Iterable[Cluster], occupants: Occupants
-) -> Iterable[ConfigurationError]:
+) -> Iterable[Problem]:
     """A new number for an address that is another member of the same cluster."""
     for cluster in clusters:
         record = previous.cluster(cluster.name)
@@ -93,19 +84,22 @@ def _renumbered(
                     f". If the state is outdated and the machine holds {instance.name}, `pulumi up"
                     " --skip-preview` accepts that once it can log in there"
                 )
-            yield ConfigurationError(
+            yield Problem(
                 holder.address,
                 f"{held}, a member of cluster {cluster.name}, and not"
                 f" {instance.name}; the number of a member cannot change, since that would remove"
                 " it together with its data",
-                Text(
-                    "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
-                    " its {line}, run `pulumi up`, then add it again with"
-                    " {etcd_seq:{new}}",
-                    seq=record.of(seen or holder.name).seq,
-                    new=instance.seq,
-                )
-                + advice,
+                by_hand(
+                    Action.UNDO_EDIT,
+                    Text(
+                        "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
+                        " its {line}, run `pulumi up`, then add it again with"
+                        " {etcd_seq:{new}}",
+                        seq=record.of(seen or holder.name).seq,
+                        new=instance.seq,
+                    )
+                    + advice,
+                ),
             )
 
 
@@ -122,7 +116,7 @@ def _may_be_another_machine(
 
 def _renamed(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
-) -> Iterable[ConfigurationError]:
+) -> Iterable[Problem]:
     """A cluster that is missing while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
     # Anywhere else, that would destroy more than this cluster.
@@ -134,7 +128,7 @@ def _renamed(
             shared = [each.node.address for each in cluster.present if each.node.address in used]
             if previous.cluster(cluster.name).present or not shared:
                 continue
-            yield ConfigurationError(
+            yield Problem(
                 f"cluster {name}",
                 Text(
                     "missing from the {inventory}, which has a new cluster {name} on its machines"
@@ -144,22 +138,25 @@ def _renamed(
                     shared=join_words(shared),
                     former=name,
                 ),
-                Text(
-                    "a cluster cannot be renamed: {undo}; to replace it by an empty {name}, delete"
-                    " {former} first with {command}, then add {name}",
-                    undo=either(
-                        f"restore etcd_cluster: {name}", f'name the resource "{name}" again'
+                by_hand(
+                    Action.UNDO_EDIT,
+                    Text(
+                        "a cluster cannot be renamed: {undo}; to replace it by an empty {name},"
+                        " delete {former} first with {command}, then add {name}",
+                        undo=either(
+                            f"restore etcd_cluster: {name}", f'name the resource "{name}" again'
+                        ),
+                        name=cluster.name,
+                        former=name,
+                        command=command,
                     ),
-                    name=cluster.name,
-                    former=name,
-                    command=command,
                 ),
             )
 
 
 def _moved(
     previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
-) -> Iterable[ConfigurationError]:
+) -> Iterable[Problem]:
     """A machine that would move from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _holders(undeclared(previous, clusters))
@@ -173,19 +170,22 @@ def _moved(
                 continue  # The state is older than the move.
             if holder.cluster in missing and not members:
                 continue  # Refused as a renamed cluster.
-            yield ConfigurationError(
+            yield Problem(
                 holder.address,
                 f"according to the state, this machine is {holder.name}, a member of cluster"
                 f" {holder.cluster}, and cannot become {instance.name} of cluster {cluster.name} in"
                 " one update",
-                f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi up`,"
-                f" then add {instance.name}",
+                by_hand(
+                    Action.UNDO_EDIT,
+                    f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi"
+                    f" up`, then add {instance.name}",
+                ),
             )
 
 
 def _protected(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
-) -> Iterable[ConfigurationError]:
+) -> Iterable[Problem]:
     """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
     missing = _missing_clusters(previous, clusters)
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
@@ -196,28 +196,34 @@ def _protected(
         names = join_words([instance.name for instance in protected])
         if all(successor(each, occupants) for each in protected):
             # No update can lift it: their machines refuse the steps of these instances.
-            yield ConfigurationError(
+            yield Problem(
                 f"cluster {name}",
                 f"the state is older than the replacement of {names}, and protects it",
-                "import the newest state; or run `pulumi state unprotect --all` and then `pulumi"
-                " up`, which protects the present members again",
+                by_hand(
+                    Action.DECIDE,
+                    "import the newest state; or run `pulumi state unprotect --all` and then"
+                    " `pulumi up`, which protects the present members again",
+                ),
             )
             continue
         subject = "the cluster" if name in missing else names
         verb = "is" if name in missing or len(protected) == 1 else "are"
         option = previous.cluster(name).has_protect_option
         lift = "remove protect=True from the component, " if option else ""
-        yield ConfigurationError(
+        yield Problem(
             f"cluster {name}",
             Text(
                 "{subject} {verb} missing from the {inventory}, but protected by {etcd_safeguard}",
                 subject=subject,
                 verb=verb,
             ),
-            Text(
-                "restore the deleted {lines}; to remove them, first {lift}set"
-                " {etcd_safeguard:false} and run `pulumi up`",
-                lift=lift,
+            by_hand(
+                Action.UNDO_EDIT,
+                Text(
+                    "restore the deleted {lines}; to remove them, first {lift}set"
+                    " {etcd_safeguard:false} and run `pulumi up`",
+                    lift=lift,
+                ),
             ),
         )
 

@@ -1,15 +1,15 @@
 """Members whose machines are replaced: the edit that brings them back, or a refusal. Pure."""
 
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError, Diagnostics
+from etcd_component.model import Instance
 from etcd_component.model.words import NEW_ADDRESS, join_words
-from etcd_component.plan import restore
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.stack import StackRecord
 
 
 def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
@@ -18,69 +18,70 @@ def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
     return bool(before.difference(now) and now - before) and not instance.lost
 
 
-def foresee(previous: StackRecord, clusters: Sequence[Cluster]) -> Diagnostics:
-    """Warnings and refusals for a preview in which Pulumi is about to replace machines."""
-    found = Diagnostics()
-    for cluster in clusters:
-        record = previous.cluster(cluster.name)
-        replaced = [each for each in cluster.instances if is_replaced(record, each)]
-        coming = [each for each in replaced if None in each.node.resource_ids]
-        names = [each.name for each in replaced]
-        if coming and (cost := _cost(record, cluster, names)):
-            found.error(
-                f"cluster {cluster.name}",
-                f"Pulumi would replace the machine of {join_words(names)}, and {cost}",
-                Text(
-                    "undo that change. Replace one of three or more machines in each update, or"
-                    " add new machines with a new {etcd_seq} each and remove the old ones. If the"
-                    " data disks are kept, run `pulumi up --skip-preview`"
-                ),
+def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of machines that Pulumi is about to replace, or refuse if that costs the quorum."""
+    replaced = [each for each in plan.cluster.instances if is_replaced(plan.previous, each)]
+    coming = [each for each in replaced if None in each.node.resource_ids]
+    names = [each.name for each in replaced]
+    if coming and (cost := _cost(plan, names)):
+        advice = Text(
+            "undo that change. Replace one of three or more machines in each update, or add new"
+            " machines with a new {etcd_seq} each and remove the old ones. If the data disks are"
+            " kept, run `pulumi up --skip-preview`"
+        )
+        text = f"Pulumi would replace the machine of {join_words(names)}, and {cost}"
+        yield Problem(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
+        return
+    for each in coming:
+        if not plan.previous.reinstalls(each):
+            advice = Text(
+                "If the address stays, {rejoin}. Otherwise {new_member}",
+                rejoin=_rejoin(each),
+                new_member=new_member(each, each.node.address),
             )
-            continue
-        for each in coming:
-            if not record.reinstalls(each):
-                found.warn(
-                    Text(
-                        "Pulumi replaces the machine of {name}, and the update stops if its member"
-                        " is gone then. If the address stays, {rejoin}. Otherwise {new_member}",
-                        name=each.name,
-                        rejoin=_rejoin(each),
-                        new_member=new_member(each, each.node.address),
-                    )
-                )
-    return found
+            yield Problem(
+                "",
+                f"Pulumi replaces the machine of {each.name}, and the update stops if its member"
+                " is gone then",
+                by_hand(Action.DECIDE, advice),
+                is_warning=True,
+                separator=". ",
+            )
 
 
 def refusals(
-    previous: ClusterRecord, cluster: Cluster, gone: Mapping[str, str], empty: Container[str]
-) -> Iterator[ConfigurationError]:
-    """Errors for the instances in `gone`, which says what shows that their machines are others.
+    plan: ClusterPlan, gone: Mapping[str, str], empty: Container[str]
+) -> Iterator[Problem]:
+    """Refuse the instances in `gone`, which has the evidence that each has another machine.
 
     `empty` are all instances without data, also those that rejoin.
     """
-    members = [each.name for each in _voters(previous, cluster)]
+    members = [each.name for each in _voters(plan)]
     names = [name for name in members if name in gone or name in empty]
-    if names and (cost := _cost(previous, cluster, names)):
-        left = [each for each in cluster.voters if each.name in {*members} - {*names}]
+    if names and (cost := _cost(plan, names)):
+        left = [each for each in plan.cluster.voters if each.name in {*members} - {*names}]
         source = left[0].name if left else "latest"
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Problem(
+            plan.place,
             f"without {join_words(names)}, {cost}",
-            Text(
-                "correct addresses that have changed, or mount the former data disks; if that data"
-                " is gone, set {etcd_restore} with `from` {source} and `number` {number}",
-                source=source,
-                number=previous.restored + 1,
+            by_hand(
+                Action.DECIDE,
+                Text(
+                    "correct addresses that have changed, or mount the former data disks; if that"
+                    " data is gone, set {etcd_restore} with `from` {source} and `number` {number}",
+                    source=source,
+                    number=plan.previous.restored + 1,
+                ),
             ),
         )
-    for each in cluster.instances:
+    for each in plan.cluster.instances:
         if each.name in gone:
             fix = Text(
                 "if the machine was replaced or reinstalled, {rejoin}; {new_address}",
                 rejoin=_rejoin(each),
                 new_address=NEW_ADDRESS,
             )
-            yield ConfigurationError(each.name, gone[each.name], fix)
+            yield Problem(each.name, gone[each.name], by_hand(Action.DECIDE, fix))
 
 
 def new_member(instance: Instance, former_address: str) -> str:
@@ -100,17 +101,17 @@ def _rejoin(instance: Instance) -> str:
     return Text("set {etcd_rejoin:{number}} on its node", number=instance.rejoin + 1)
 
 
-def _voters(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
+def _voters(plan: ClusterPlan) -> list[Instance]:
     """Those that count for the quorum now: no new ones, but those that are just marked lost."""
-    names = previous.present
-    return [each for each in cluster.instances if each.name in names and not each.learner]
+    names = plan.previous.present
+    return [each for each in plan.cluster.instances if each.name in names and not each.learner]
 
 
-def _cost(previous: ClusterRecord, cluster: Cluster, names: Container[str]) -> str:
+def _cost(plan: ClusterPlan, names: Container[str]) -> str:
     """What the loss of these members does to the cluster; empty if it can replace them."""
-    voters = _voters(previous, cluster)
+    voters = _voters(plan)
     left = sum(not (each.lost or each.name in names) for each in voters)
-    if left == len(voters) or left >= quorum(len(voters)) or restore.pending(previous, cluster):
+    if left == len(voters) or left >= quorum(len(voters)) or plan.restore:
         return ""
     if left:
         return f"the quorum is lost ({left} of {len(voters)} voters left)"

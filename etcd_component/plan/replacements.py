@@ -6,11 +6,14 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from typing import Self
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Action, Change, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
-from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import ResourceRecord, StackRecord
 
 
@@ -18,30 +21,29 @@ class RefusedReplacement(InvalidInventory):
     """The first review of a run raises it for the whole stack, before any cluster is changed."""
 
     subject = ""
-    """Whose resources they are, such as `cluster a`, which may not be the one under review."""
+    """It names the owners of the resources, such as `cluster a`, which may not be under review."""
 
-
-def refuse(previous: StackRecord, patterns: Sequence[str]) -> None:
-    """Raise RefusedReplacement if there are `refusals`."""
-    if errors := refusals(previous, patterns):
+    @classmethod
+    def of(cls, plan: StackPlan) -> Self:
+        """Return the error for a plan that `unsafe` has refused."""
         owned: dict[str, list[ResourceRecord]] = {}
-        for resource in _replaced(previous, patterns):
-            owned.setdefault(_component(resource, previous), []).append(resource)
-        refusal = RefusedReplacement(errors)
-        refusal.subject = ", ".join(name for name in sorted(owned) if _errors(owned[name]))
-        raise refusal
+        for resource in _replaced(plan):
+            owned.setdefault(_component(resource, plan.previous), []).append(resource)
+        error = cls(each.as_error() for each in plan.refusals)
+        error.subject = ", ".join(name for name in sorted(owned) if _errors(owned[name]))
+        return error
 
 
-def refusals(previous: StackRecord, patterns: Iterable[str]) -> tuple[ConfigurationError, ...]:
-    """The reasons why resources must not be replaced; empty if they may."""
-    return _errors(_replaced(previous, patterns))
+def unsafe(plan: StackPlan) -> tuple[Problem, ...]:
+    """Refuse the resources that are tainted or named by `--replace`, and must not be replaced."""
+    return _errors(_replaced(plan))
 
 
-def _replaced(previous: StackRecord, patterns: Iterable[str]) -> list[ResourceRecord]:
-    expressions = [re.compile(_as_expression(pattern)) for pattern in patterns]
+def _replaced(plan: StackPlan) -> list[ResourceRecord]:
+    expressions = [re.compile(_as_expression(pattern)) for pattern in plan.run.replaced]
     return [
         resource
-        for resource in previous.resources
+        for resource in plan.previous.resources
         if resource.tainted or any(expression.fullmatch(resource.urn) for expression in expressions)
     ]
 
@@ -57,9 +59,9 @@ def _component(resource: ResourceRecord, previous: StackRecord) -> str:
     return f"cluster {clusters[max(prefixes, key=len)]}" if prefixes else "stack"
 
 
-def _errors(replaced: Sequence[ResourceRecord]) -> tuple[ConfigurationError, ...]:
+def _errors(replaced: Sequence[ResourceRecord]) -> tuple[Problem, ...]:
     errors = [
-        ConfigurationError(_location(resource), *objection)
+        Problem(_location(resource), *objection)
         for resource in replaced
         if (objection := _objection(resource))
     ]
@@ -76,7 +78,7 @@ def _location(resource: ResourceRecord) -> str:
     return f"`taint` of {resource.name}" if resource.tainted else f"--replace {resource.name}"
 
 
-def _objection(resource: ResourceRecord) -> tuple[str, str] | None:
+def _objection(resource: ResourceRecord) -> tuple[str, Remedy] | None:
     """Problem and fix; None if the resource may be replaced."""
     is_of_instance = resource_types.is_within(resource.urn, resource_types.INSTANCE)
     if is_of_instance and (instance := resource.claim_of):
@@ -93,11 +95,13 @@ def _objection(resource: ResourceRecord) -> tuple[str, str] | None:
     if resource.claim_of:
         return (
             "this would uninstall the monitor and not install it again",
-            Text("delete {etcd_monitor}, run `pulumi up`, then add it again"),
+            by_hand(
+                Action.OTHER, Text("delete {etcd_monitor}, run `pulumi up`, then add it again")
+            ),
         )
     if resource.holds_serials:
         problem = "the stack would forget certificates of this client, and could not revoke them"
-        return problem, f"{_omit(resource)}; for a new certificate, raise its cert_generation"
+        return problem, _omit(resource) + "; for a new certificate, raise its cert_generation"
     if resource.only_holds_a_value:
         problem = "this value is permanent: the nodes identify the stack or the cluster by it"
         return problem, _omit(resource)
@@ -106,17 +110,17 @@ def _objection(resource: ResourceRecord) -> tuple[str, str] | None:
             "with a new CA at once, members and clients would reject each other's certificates"
         )
         fix = "rotate the CA in steps: `etcd-cluster help certificates`"
-        return problem, f"{_omit(resource)}; {fix}"
+        return problem, _omit(resource) + f"; {fix}"
     return None
 
 
-def _omit(resource: ResourceRecord) -> str:
+def _omit(resource: ResourceRecord) -> Remedy:
     if resource.tainted:
-        return f"run `pulumi state untaint '{resource.urn}'`"
-    return "omit the option"
+        return Remedy("run {untaint}", untaint=Command(f"pulumi state untaint '{resource.urn}'"))
+    return by_hand(Action.OTHER, "omit the option")
 
 
-def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[ConfigurationError]:
+def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
     """Several members of a cluster: each would leave and join again, all at the same time."""
     clusters: dict[str, list[str]] = {}
     for resource in replaced:
@@ -124,8 +128,8 @@ def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Configurati
             clusters.setdefault(instance.rpartition("-")[0], []).append(instance)
     for cluster, members in clusters.items():
         if len(members) > 1:
-            yield ConfigurationError(
+            yield Problem(
                 f"--replace of {', '.join(sorted(members))}",
                 f"these members of cluster {cluster} would leave it at the same time",
-                "replace one member per update",
+                by_hand(Action.OTHER, "replace one member per update"),
             )

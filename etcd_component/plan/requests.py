@@ -168,7 +168,10 @@ def _of_settings(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]
     yield from _named(Operation.RESTART, [*changes.restarts], "cannot restart")
     if any(absent.has_lower_quota(previous, cluster, each) for each in cluster.present):
         yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
-    if ca_rotation.takes_a_step(previous, cluster) and not _skips_steps(previous, cluster):
+    # An edit that skips steps has a refusal of its own, which names them all.
+    if ca_rotation.takes_a_step(previous, cluster) and not ca_rotation.skips_steps(
+        previous, cluster
+    ):
         yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
     if cert_logins.turns_on(previous, cluster):
         yield Request(Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on"))
@@ -176,16 +179,11 @@ def _of_settings(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]
         yield Request(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
 
 
-def _skips_steps(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """An edit that skips steps of a CA rotation has a refusal of its own, with the whole way."""
-    return any(ca_rotation.problems(previous, cluster))
-
-
 def _of_access(previous: ClusterRecord, cluster: Cluster) -> Iterator[Request]:
     if cert_logins.turns_off(previous, cluster):
         yield Request(Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off"))
     unfit = cert_logins.unfit_authorities(previous, cluster)
-    if unfit and not _skips_steps(previous, cluster):
+    if unfit and not ca_rotation.skips_steps(previous, cluster):
         yield Request(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
     if previous.members:
         if "root" in access.new_passwords(previous, cluster):

@@ -4,29 +4,33 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, Restore
+from etcd_component.model import Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
-from etcd_component.plan.restore import begun_at, pending
+from etcd_component.plan.observations import SnapshotFile
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.shared.restore.restoring import over_quota
 
 
-def problems(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
-    """The problems of a restore that could replace the wrong data, or not all of them."""
-    if wanted := pending(previous, cluster):
-        yield from _of_pending(previous, cluster, wanted)
-    else:
-        yield from _of_former(previous, cluster)
-        yield from fencing.problems(previous, cluster, previous.restored)
+def unsafe(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a restore that could replace the wrong data, or only that of some members."""
+    for plan in stack.clusters if stack.run.can_check_restores else ():
+        if plan.restore:
+            yield from _of_pending(plan, plan.restore)
+        else:
+            yield from _of_former(plan)
+            yield from fencing.return_with_former_data(plan)
 
 
-def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> Iterator[Finding]:
-    number = wanted.number
+def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
+    wanted, number = restore.wanted, restore.wanted.number
     if wanted.rm_former_data:
-        last = previous.restored
+        last = plan.previous.restored
         older = f"to delete the data from before restore {last}, set number: {last}; "
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_restore}: rm_former_data would delete the former data before the restored"
                 " data has been checked"
@@ -45,14 +49,17 @@ def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> I
         number=number + 1,
     )
     # The data may be on a lost machine only.
-    for instance in cluster.instances:
-        if instance.lost and previous.of(instance.name).restore.prepared == number:
-            yield Finding(
-                Text("{began} {name}, which is lost", began=began, name=instance.name), anew
+    for instance in plan.cluster.instances:
+        if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
+            yield Problem(
+                plan.place,
+                Text("{began} {name}, which is lost", began=began, name=instance.name),
+                anew,
             )
     # The first seed may have switched, and would go on serving.
-    if (seed := begun_at(previous, cluster)) and wanted.survivor not in {"", seed}:
-        yield Finding(
+    if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
+        yield Problem(
+            plan.place,
             Text(
                 "{began} {seed}, not on {survivor}",
                 began=began,
@@ -61,9 +68,10 @@ def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> I
             ),
             anew,
         )
-    present = [instance.name for instance in cluster.present]
+    present = [instance.name for instance in plan.cluster.present]
     if wanted.survivor and wanted.survivor not in present:
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_restore}: {survivor} is lost or not in the {inventory}",
                 survivor=wanted.survivor,
@@ -72,13 +80,18 @@ def _of_pending(previous: ClusterRecord, cluster: Cluster, wanted: Restore) -> I
         )
 
 
-def _of_former(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
+def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
     """The problem of a number that was used."""
-    wanted, last, source = cluster.settings.restore, previous.restored, previous.restored_from
+    wanted, last, source = (
+        plan.cluster.settings.restore,
+        plan.previous.restored,
+        plan.previous.restored_from,
+    )
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):
-        yield Finding(
+        yield Problem(
+            plan.place,
             Text(
                 "{etcd_restore}: restore {last} was done before, so nothing would be restored",
                 last=last,
@@ -89,3 +102,50 @@ def _of_former(previous: ClusterRecord, cluster: Cluster) -> Iterator[Finding]:
                 number=last + 1,
             ),
         )
+
+
+def unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a local snapshot that cannot be restored, before it is uploaded."""
+    for name, file in stack.observed.snapshots.items():
+        plan = stack.cluster(name)
+        quota = plan.cluster.settings.quota_bytes
+        if plan.restore and (fault := _fault(file, plan.restore.wanted, quota)):
+            text = Text("{etcd_restore}: {problem}", problem=fault.problem)
+            yield Problem(plan.place, text, fault.fix)
+
+
+def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> Finding | None:
+    if not file.exists:
+        return Finding(
+            f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
+            by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
+        )
+    if not file.is_readable:
+        fix = by_hand(Action.OTHER, "give your user access to it")
+        return Finding(f"{file.path} cannot be read", fix)
+    if file.is_encrypted:
+        fix = by_hand(Action.OTHER, "add its passphrase or identity")
+        return None if wanted.keys else Finding(f"{file.name} is encrypted", fix)
+    if file.damage is not None:
+        fix = by_hand(Action.OTHER, "copy it again, or set `from` to another snapshot")
+        return Finding(f"{file.name} cannot be restored: {file.damage}", fix)
+    return over_quota(file.name, file.size, quota)
+
+
+def done_on_other_nodes(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse to begin a restore on one node when others have done it: two clusters would serve."""
+    for plan in stack.clusters:
+        if not (plan.restore and plan.restore.wanted.done_on):
+            continue
+        wanted, seed = plan.restore.wanted, plan.restore.seed
+        # The steps of a node that does not answer fail before any member stops.
+        if seed in stack.observed.not_restored:
+            text = Text(
+                "{etcd_restore}: restore {number} is over on {done}, so it cannot begin with"
+                " {seed}",
+                number=wanted.number,
+                done=join_words(wanted.done_on),
+                seed=seed,
+            )
+            number = Edit("etcd_restore.number", wanted.last_on_nodes + 1)
+            yield Problem(plan.place, text, Remedy("set {number} to restore again", number=number))

@@ -6,8 +6,11 @@ removal of a client, or a change of its login, ends its certificates: they stay 
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster, resource_names
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import Revocations
 
@@ -87,18 +90,21 @@ def may_miss_certificates(previous: ClusterRecord, cluster: Cluster) -> bool:
     return bool({EXTERNAL, *_incomplete_cas(previous, cluster)} & {*cluster.settings.authorities})
 
 
-def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """The revoked generations that revoke nothing, although their certificates may be valid."""
-    for name, number, is_known in _generations(previous, cluster):
-        if not is_known and may_miss_certificates(previous, cluster):
-            yield Text(
-                "cluster {cluster}: generation {number} of client {name} is listed as revoked, but"
-                " the state knows no certificate of it, so that entry revokes nothing. If there is"
-                " one, add its serial number to {etcd_revoked}, or rotate the CA. Then delete the"
-                " entry",
-                cluster=cluster.name,
-                number=number,
-                name=name,
+def unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of revoked generations that revoke nothing, although their certificates may be valid."""
+    for name, number, is_known in _generations(plan.previous, plan.cluster):
+        if not is_known and may_miss_certificates(plan.previous, plan.cluster):
+            advice = Text(
+                "If there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
+                " delete the entry"
+            )
+            yield Problem(
+                plan.place,
+                f"generation {number} of client {name} is listed as revoked, but the state knows"
+                " no certificate of it, so that entry revokes nothing",
+                by_hand(Action.DECIDE, advice),
+                is_warning=True,
+                separator=". ",
             )
 
 

@@ -1,27 +1,27 @@
 """A generation of root's password that cannot follow on the last one. Pure."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import adoption
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.stack import StackRecord
 
 
-def refusals(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each cluster whose current root password would be unknown."""
-    for cluster in clusters:
-        record = previous.cluster(cluster.name)
-        if adoption.is_undecided(record, cluster):
-            continue  # No node has used what a refused update has recorded.
-        number = cluster.settings.root_password_generation
-        if record.is_formed and max(number - 1, 1) not in record.access.root_passwords:
-            yield unknown_former(cluster)
-        current = recorded(record, cluster)
-        if current and (error := unannounced_change(cluster, current)):
-            yield error
+def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an update that would not know root's current password."""
+    previous, cluster = plan.previous, plan.cluster
+    if adoption.is_undecided(previous, cluster):
+        return  # No node has used what a refused update has recorded.
+    number = cluster.settings.root_password_generation
+    if previous.is_formed and max(number - 1, 1) not in previous.access.root_passwords:
+        yield unknown_former(cluster)
+    current = recorded(previous, cluster)
+    if current and (problem := unannounced_change(cluster, current)):
+        yield problem
 
 
 def is_repeated(previous: ClusterRecord, cluster: Cluster) -> bool:
@@ -36,21 +36,24 @@ def recorded(previous: ClusterRecord, cluster: Cluster, generation: int = 0) -> 
     return previous.access.root_passwords.get(generation, "")
 
 
-def unknown_former(cluster: Cluster) -> ConfigurationError:
+def unknown_former(cluster: Cluster) -> Problem:
     """The error where root never had the password of the generation before."""
     number = cluster.settings.root_password_generation
-    return ConfigurationError(
+    return Problem(
         f"cluster {cluster.name}",
         f"root never had a password of generation {number - 1}, so no login could set that of"
         f" generation {number}",
-        Text(
-            "set {etcd_root_password_generation} to its value in the last successful `pulumi up`,"
-            " run `pulumi up`, and raise it by one"
+        by_hand(
+            Action.OTHER,
+            Text(
+                "set {etcd_root_password_generation} to its value in the last successful `pulumi"
+                " up`, run `pulumi up`, and raise it by one"
+            ),
         ),
     )
 
 
-def unchanged(cluster: Cluster, *, is_recorded: bool) -> ConfigurationError:
+def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
     """The warning where a generation has the password of the one before.
 
     One that `is_recorded` keeps its password, so only the next generation can have another.
@@ -59,7 +62,7 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> ConfigurationError:
     fix = Text("change {etcd_root_password}, or delete it to have one generated")
     if is_recorded:
         fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
-    return ConfigurationError(
+    return Problem(
         f"cluster {cluster.name}",
         Text(
             "{etcd_root_password_generation} {number} has the same password as {former}, so root's"
@@ -67,21 +70,25 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> ConfigurationError:
             number=number,
             former=number - 1,
         ),
-        fix,
+        by_hand(Action.OTHER, fix),
+        is_warning=True,
     )
 
 
-def unannounced_change(cluster: Cluster, current: str) -> ConfigurationError | None:
+def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
     """The error where the configured password is not `current`, that of its generation."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):
-        return ConfigurationError(
+        return Problem(
             f"cluster {cluster.name}",
             Text("{etcd_root_password} changed without a new generation"),
-            Text(
-                "raise {etcd_root_password_generation} to {number} in the same edit: the password"
-                " before is needed to log in, and is kept under its generation",
-                number=number + 1,
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "raise {etcd_root_password_generation} to {number} in the same edit: the"
+                    " password before is needed to log in, and is kept under its generation",
+                    number=number + 1,
+                ),
             ),
         )
     return None

@@ -11,6 +11,9 @@ from typing import NamedTuple
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
+from etcd_component.plan.observations import Observations
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.run_context import RunContext
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
@@ -272,6 +275,11 @@ class ClusterPlan:
     operations: tuple[Request, ...] = ()
     """The table is asked about these. They follow from the other fields."""
 
+    @property
+    def place(self) -> str:
+        """Return the place of a problem that concerns the whole cluster."""
+        return f"cluster {self.cluster.name}"
+
     def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
         """Return the members that have one of these actions."""
         return [each for each in self.members.values() if each.action in actions]
@@ -310,6 +318,11 @@ class StackPlan:
     previous: StackRecord
     now: float
     clusters: tuple[ClusterPlan, ...]
+    run: RunContext = field(default_factory=RunContext)
+    observed: Observations = field(default_factory=Observations, repr=False)
+    refusals: tuple[Problem, ...] = ()
+    """`checks.checked` sets these and the warnings to the results of the stages that it runs."""
+    warnings: tuple[Problem, ...] = ()
 
     def cluster(self, name: str) -> ClusterPlan:
         """Return the plan of a cluster that the configuration declares."""

@@ -9,8 +9,10 @@ from types import MappingProxyType
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan.removals import NOT_ASKED, Occupants, by_cluster, successor, undeclared
-from etcd_component.preview import left_behind, retained
+from etcd_component.plan import left_behind
+from etcd_component.plan.observations import Occupants
+from etcd_component.plan.removals import by_cluster, successor, undeclared
+from etcd_component.preview import retained
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
@@ -21,7 +23,7 @@ def leaving(
     previous: StackRecord,
     clusters: Sequence[Cluster] = (),
     handed_back: Mapping[str, bool] = MappingProxyType({}),
-    occupants: Occupants = NOT_ASKED,
+    occupants: Occupants = MappingProxyType({}),
 ) -> Iterator[str]:
     """The removed members, and whether their data is deleted: a sentence for each cluster.
 

@@ -8,9 +8,10 @@ from dataclasses import replace
 
 import pulumi
 
-from etcd_component.advice.text import join
 from etcd_component.inventory import Configuration
 from etcd_component.observe import machines, moves, refused_logins
+from etcd_component.plan.build import replan
+from etcd_component.plan.types import StackPlan
 from etcd_component.resources import display, sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run
@@ -34,63 +35,37 @@ async def identified(
     return machines.with_nodes(configuration, nodes)
 
 
-def reached(
-    configuration: Configuration, run: Run, warn: Callable[[str], None]
-) -> tuple[Configuration, bool]:
-    """The configuration with the host keys of first uses, and whether all new machines have booted.
-
-    An update waits for them. Raises InvalidInventory.
-    """
-    asked, is_preview = machines.to_ask(configuration, run.previous), pulumi.runtime.is_dry_run()
-    if not asked or configuration.unknown or (is_preview and not configuration.drift):
-        return configuration, True
+def asked(plan: StackPlan, run: Run) -> StackPlan:
+    """Add the answers of new, moved and replaced machines. An update waits while they boot."""
+    wanted, configuration = machines.to_ask(plan), plan.configuration
+    if not wanted or configuration.unknown or (plan.run.is_preview and not configuration.drift):
+        return plan
     stop = threading.Event()
-    if is_preview:
+    if plan.run.is_preview:
         stop.set()
     run.clean_ups.append(stop.set)
     with run.key_directory("etcd-machines-") as directory:
-        say = display.progress
-        answers = machines.ask(asked, directory, say, stop)
-    found = machines.judge(configuration, run.previous, answers, is_preview=is_preview)
-    found.raise_errors()
-    for warning in dict.fromkeys(found.warnings):
-        warn(warning)
-    nodes = {each.name: replace(each.node, login=answer.login) for each, answer in answers.items()}
-    is_booting = is_preview and any(each.delay(answer) for each, answer in answers.items())
-    return machines.with_nodes(configuration, nodes), not is_booting
+        answers = machines.ask(wanted, directory, display.progress, stop)
+    return replace(plan, observed=replace(plan.observed, machines=answers))
 
 
-async def check_logins(configuration: Configuration, run: Run, words: Callable[[str], str]) -> None:
-    """Warn, or raise RunError, if steps would fail at a changed host key or at sudo.
+def recognised(plan: StackPlan, run: Run) -> StackPlan:
+    """Add the host keys of first uses, and the former address of a monitor that has moved."""
+    configuration, answers = plan.configuration, plan.observed.machines.items()
+    if nodes := {each.name: replace(each.node, login=answer.login) for each, answer in answers}:
+        configuration = machines.with_nodes(configuration, nodes)
+    return replan(plan, _with_moved_monitor(configuration, run))
 
-    Only the registered steps show which machines an update connects to, so call it after them.
-    """
+
+async def with_refused_logins(plan: StackPlan, run: Run) -> StackPlan:
+    """Try the logins of the steps that will run. Call it once all steps are registered."""
     names = [
         name
-        for name, node in configuration.nodes.items()
+        for name, node in plan.configuration.nodes.items()
         if await _any_runs(run.will_run.get(node.login, ()))
     ]
-    found = await asyncio.to_thread(
-        refused_logins.check,
-        configuration,
-        run.previous,
-        names,
-        may_refuse=needs_all(run) and not run.has_prerequisites,
-    )
-    for warning in found.warnings:
-        display.warn(words(warning))
-    if found.errors:
-        sdk.show_errors_once()
-        errors = (
-            f"{each.location}: " + each.problem + ". Fix: " + each.fix for each in found.errors
-        )
-        raise display.run_error(words(join("\n", errors)))
-
-
-def needs_all(run: Run) -> bool:
-    """Whether the update runs all its steps, and ends at the first one that fails."""
-    line = run.invoked.line
-    return line.is_whole_update and not line.is_on("continue-on-error")
+    refused = await asyncio.to_thread(refused_logins.observed, plan, names)
+    return replace(plan, observed=replace(plan.observed, refused_logins=refused))
 
 
 async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
@@ -100,7 +75,7 @@ async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
     return False
 
 
-def with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
+def _with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
     """The configuration with the monitor's former address, if only its machine's is new."""
     monitor, is_offline = (
         configuration.monitor,

@@ -117,7 +117,7 @@ def site(read, context, monkeypatch):
 
     monkeypatch.setattr(reviewing, "sdk", Real)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
-    monkeypatch.setattr(observation.uploads, "faults", lambda _: [])
+    monkeypatch.setattr(observation.uploads, "observed", lambda _: {})
     monkeypatch.setattr(inspecting, "inspect", site.inspect)
     monkeypatch.setattr(run, "current", lambda: run_after(site.previous))
     for level in ("info", "warn"):

@@ -2,9 +2,9 @@
 
 from etcd_component.model import resource_types
 from etcd_component.model.resource_names import generated_ca
-from etcd_component.plan import refused_edits
 from etcd_component.render import sample_ca
-from tests.unit.exported import export, stack_of
+from tests.unit.checking import refused
+from tests.unit.exported import export
 from tests.unit.recording import cluster, recorded
 
 ORDINARY, FOR_LOGINS, ANOTHER = (sample_ca.generate(for_logins=n > 1)[0] for n in (1, 2, 3))
@@ -31,8 +31,4 @@ def exported(**settings):
 
 
 def errors(state, **settings):
-    clusters = [cluster(3, **settings)]
-    found = refused_edits.overriding(stack_of(state), clusters) or refused_edits.of_updates(
-        stack_of(state), clusters
-    )
-    return [*map(str, found)]
+    return [*map(str, refused(state, cluster(3, **settings)))]

@@ -1,6 +1,5 @@
 """Each command names the units that depend on etcd's, and refuses only what would harm them."""
 
-import asyncio
 import json
 import re
 from dataclasses import replace
@@ -21,8 +20,8 @@ from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.waits import Waits
 from etcd_component.cli.commands import inspect
-from etcd_component.inventory import Configuration
-from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.reporter import Reporter
+from etcd_component.resources.run import Run
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import Finding, Remark
@@ -37,6 +36,7 @@ from tests.unit.agent.fake_system import system
 from tests.unit.agent.installed import HAS_JOINED, member, stamp
 from tests.unit.agent.leaving import THREE, leave_without
 from tests.unit.cli.inspections import on
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster
 from tests.unit.running import found
 from tests.unit.status.observations import plain_certificates, three, with_facts
@@ -81,8 +81,7 @@ def test_the_status_has_a_note_and_a_preview_a_warning(site):
     observation = with_facts(three(), 2, dependents=(patroni(),))
     finding = finding_of(observation, "dependent-unit")
     assert (finding.note, NAMED in finding.message) == (True, True)
-    observer = SimpleNamespace(reports=lambda: [analyze(observation)], problem="")
-    asyncio.run(UpdateReview(Configuration((cluster(3),), ()))._warn_of_drift(observer, None))
+    Reporter(Run()).drift(stack_plan_of(None, cluster(3)), [analyze(observation)])
     assert f"etcd-2: {patroni()}" in site.printed
 
 

@@ -95,7 +95,7 @@ def test_only_the_packer_knows_the_agent():
 def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
     parts = {path.stem for path in (PACKAGE / "observe").iterdir()} - {"pulumi_arguments"}
     modules = ["etcd_component.preview", *(f"etcd_component.observe.{part}" for part in parts)]
-    assert importers("resources", *modules) <= {"review", "observation", "machines"}
+    assert importers("resources", *modules) <= {"review", "reporter", "observation", "machines"}
 
 
 @pytest.mark.parametrize("folder", ["plan", "preview"])

@@ -22,7 +22,8 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.state import backend, formats, last_update, release_0_1
 from etcd_component.state.values import as_secret
 from tests.unit.agent.fake_machine import machine
-from tests.unit.exported import record_of, stack_of
+from tests.unit.exported import record_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.stored_by_0_1 import (
     KEY,
@@ -152,15 +153,15 @@ def test_state_of_two_releases_loses_only_a_refused_run_of_the_first():
 
 def test_first_update_removes_nothing(previous, model):
     def refusal(*clusters, monitor=MONITOR):
-        errors = migration.refusals(stack_of(previous), clusters, monitor, whole_stack=True)
-        return "".join(error.problem.removeprefix("it cannot remove ") for error in errors)
+        errors = migration.early_removal(stack_plan_of(previous, *clusters, monitor=monitor))
+        return "".join(error.text.removeprefix("it cannot remove ") for error in errors)
 
     assert refusal(model) == ""
     assert refusal() == "cluster etcd"
     assert refusal(model, monitor=None) == "the monitor on 10.10.10.20"
     assert refusal(replace(model, instances=model.instances[:2])) == "etcd-3"
     assert refusal(replace(model, settings=replace(model.settings, users=()))) == "user reader"
-    assert not [*migration.refusals(stack_of(last_update.parse(LATER)), (), None, whole_stack=True)]
+    assert not [*migration.early_removal(stack_plan_of(last_update.parse(LATER), monitor=None))]
 
 
 def test_command_saves_first_and_may_be_repeated(monkeypatch, tmp_path):

@@ -13,7 +13,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.model import resource_types
-from etcd_component.plan.removals import refusals
+from etcd_component.plan.removals import unsafe
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.backups.manifest import Manifest
@@ -21,6 +21,7 @@ from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
 from tests.unit.exported import record_of, stack_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.stored_by_0_2 import INVENTORY, NODE, PREVIOUS
 
@@ -51,7 +52,7 @@ def test_every_resource_is_continued(model):
         (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
-    assert refusals(stack_of(PREVIOUS), [model]) == []
+    assert unsafe(stack_plan_of(PREVIOUS, model)) == []
 
 
 def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):

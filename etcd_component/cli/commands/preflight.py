@@ -6,26 +6,28 @@ Each runs `etcd-node preflight` of this package, which is sent along and not ins
 import time
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.text import render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster, Instance, InvalidInventory, releases
+from etcd_component.model import Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.observe import logins, occupants, refused_updates, uploads
+from etcd_component.observe import edit, logins, uploads
 from etcd_component.observe.adoption import inspected
-from etcd_component.plan import adoption, adoption_refusals, refused_edits, restore
-from etcd_component.plan.refusals import expected_problems, refusals
+from etcd_component.plan import (
+    checks,
+    connections,
+)
+from etcd_component.plan.build import plan_cluster, plan_stack
+from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import DEFAULT_USER, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
-from etcd_component.state.records.stack import StackRecord
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
@@ -40,65 +42,57 @@ def run(stack: str, **flags: Any) -> int:
     source = Stack(stack, **flags)
     advice = "name its machines with --node ADDRESS, or run `pulumi up`, which checks them first"
     configuration = source.configuration(for_update=True)
+    declared = configuration or Configuration(tuple(source.recorded_clusters(advice)), ())
+    update = plan_stack(source.previous, declared, time.time())
     # Other machines than the stack's own are no update of it.
     if configuration and not flags.get("nodes"):
-        _review(source.previous, configuration)
-    declared = configuration.clusters if configuration else source.recorded_clusters(advice)
-    clusters = [_adoptable(source.previous, each) for each in declared]
-    checks = [(cluster, instance) for cluster in clusters for instance in cluster.present]
-    results = for_each(lambda check: _check_with_uploads(source, *check), checks)
-    for (_, instance), (_, message) in zip(checks, results, strict=True):
-        terminal.show(f"{instance.name} ({instance.node.address}): {message}")
+        _review(update)
+    members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
+    results = for_each(lambda each: _check_with_uploads(source, *each), members)
+    for (_, member), (_, message) in zip(members, results, strict=True):
+        terminal.show(f"{member.name} ({member.instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
 
 
-def _review(previous: StackRecord, configuration: Configuration) -> None:
+def _review(plan: StackPlan) -> None:
     """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
-    for warning in configuration.warnings:
+    for warning in plan.configuration.warnings:
         terminal.say(f"warning: {warning}")
-    clusters = configuration.clusters
-    errors = previous.available and (
-        refused_edits.overriding(previous, clusters)
-        or refused_updates.errors(
-            previous,
-            configuration,
-            concerned=previous,
-            occupants=occupants.observed(previous, clusters),
-        )
-        or refusals(previous, clusters, expected_problems)
-    )
-    if errors:
-        raise InvalidInventory(errors)
+    if plan.previous.available:
+        plan = checks.checked(edit.observed(plan), *checks.PREFLIGHT)
+    elif any(each.adopting for each in plan.clusters):
+        plan = checks.checked(plan, checks.Stage.PRECONDITION)
+    if plan.refusals:
+        raise InvalidInventory(each.as_error() for each in plan.refusals)
 
 
-def _adoptable(previous: StackRecord, cluster: Cluster) -> Cluster:
-    """The cluster, with `adopt` only if that is to come. Raises InvalidInventory as `up` would."""
-    if not cluster.settings.adopt:
-        return cluster
-    if errors := refusals(previous, [cluster], adoption_refusals.problems):
-        raise InvalidInventory(errors)
-    if adoption.pending(previous.cluster(cluster.name), cluster):
-        return inspected(previous.cluster(cluster.name), cluster, releases.published()).cluster
-    return replace(cluster, settings=replace(cluster.settings, adopt=None))
+def _inspected(plan: ClusterPlan) -> ClusterPlan:
+    """Complete a cluster that is to be adopted. Raises InvalidInventory as an update would."""
+    if not (plan.adopting and plan.cluster.settings.adopt):
+        return plan
+    found = inspected(plan.previous, plan.cluster, releases.published())
+    return plan_cluster(plan.previous, found.cluster, plan.now)
 
 
-def _check_with_uploads(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
-    """Whether the node has passed, and one or several lines about it."""
-    upload = uploads.planned(stack.previous.cluster(cluster.name), cluster, instance)
-    faults = [f"{render(fault, cluster.terms)}." for fault in uploads.faults(upload)]
+def _check_with_uploads(stack: Stack, plan: ClusterPlan, member: MemberPlan) -> tuple[bool, str]:
+    """Return whether the node has passed, and one or several lines about it."""
+    upload = uploads.planned(plan, member)
+    problems = connections.of_upload(uploads.trial(upload))
+    faults = [f"{render(str(each), plan.cluster.terms)}." for each in problems]
     if faults and upload.size:
         return False, "\n  - ".join(["preflight failed:", *faults])
-    has_passed, message = _check(stack, cluster, instance)
+    has_passed, message = _check(stack, plan, member)
     return has_passed, "\n  warning: ".join([message, *faults])
 
 
-def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
-    login, previous = instance.node.login, stack.previous.cluster(cluster.name)
-    arguments = ["preflight", *_options(cluster, instance, stack.owner(cluster.name) or _NO_OWNER)]
-    if restore.needs_age(previous, cluster, instance.name):
+def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan) -> tuple[bool, str]:
+    cluster, previous, instance = plan.cluster, plan.previous, member.instance
+    login = instance.node.login
+    arguments = ["preflight", *_options(plan, instance, stack.owner(cluster.name) or _NO_OWNER)]
+    if member.node.needs_age:
         arguments.append("--needs-age")
     advice = ""
-    if previous.moves(instance):
+    if member.begins_move:
         arguments += ["--moved-from", previous.instances[instance.name].address]
     elif instance.name in previous.members:
         advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
@@ -127,8 +121,8 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     return False, f"not checked: {why}{advice if status == client.UNREACHABLE else ''}"
 
 
-def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
-    settings = cluster.settings
+def _options(plan: ClusterPlan, instance: Instance, owner: str) -> Iterator[str]:
+    cluster, settings = plan.cluster, plan.cluster.settings
     for option, value in {
         "cluster": cluster.name,
         "owner": owner,
@@ -144,7 +138,7 @@ def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
         "quota": settings.quota_bytes,
         "clock": int(time.time()),
         "peers": cluster.peers_of(instance),
-        "adopt": settings.adopt or "",
+        "adopt": (plan.adopting and settings.adopt) or "",
     }.items():
         if value != "":
             yield from (f"--{option}", str(value))

@@ -2,23 +2,16 @@
 
 from dataclasses import replace
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import EXTERNAL, Cluster, Settings
 from etcd_component.model.errors import Diagnostics
+from etcd_component.shared.operations.table_rows import REPLACE_EXPIRED_CA
 
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
 """The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
-
-REPLACE_EXPIRED = Remedy(
-    "set {ca_cert} and {ca_key} to its renewal or to another CA, and run {up}",
-    ca_cert=Edit("etcd_ca_cert", Change.SET),
-    ca_key=Edit("etcd_ca_key", Change.SET),
-    up=UP,
-)
 
 
 def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopted: bool) -> None:
@@ -96,7 +89,7 @@ def check_external_ca(
                     "{location}: {problem}; {fix}",
                     location=location,
                     problem=problem.problem,
-                    fix=REPLACE_EXPIRED,
+                    fix=REPLACE_EXPIRED_CA,
                 )
             )
         else:

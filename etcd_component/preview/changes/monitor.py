@@ -6,6 +6,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.plan.retained import STATE_ONLY, real_removal
 from etcd_component.preview import retained
 from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.stack import StackRecord
@@ -38,8 +39,8 @@ def changes(
             yield Text(
                 "The monitor on {address} is {removed}: it keeps running with its data. {way}.",
                 address=address,
-                removed=retained.STATE_ONLY,
-                way=retained.real_removal(),
+                removed=STATE_ONLY,
+                way=real_removal(),
             )
         else:
             unless = "".join(f"; {clause}" for clause in retained.if_deleted_with([recorded]))

@@ -47,6 +47,12 @@ class Operation(Enum):
     PORT_CHANGE = "port-change"
     """Another peer port."""
     REMOVE_ACCESS = "remove-access"
+    ACCESS_CHANGE = "access-change"
+    """The update changes any user, role or password."""
+    VERSION_CHANGE = "version-change"
+    """The update installs any other release, and so takes a backup first."""
+    REPLACE_CA = "replace-ca"
+    """The update renews or replaces a CA that has expired."""
     END_CERT_LOGINS = "end-cert-logins"
     ORDINARY_CA = "ordinary-ca"
     """Members that allow logins by certificate are to trust a CA that was not made for them."""
@@ -77,6 +83,9 @@ _NOUNS = {
     Operation.CLAIM: "claim of a machine",
     Operation.PORT_CHANGE: "new peer port",
     Operation.REMOVE_ACCESS: "removal of a user or role",
+    Operation.ACCESS_CHANGE: "change of users, roles or passwords",
+    Operation.VERSION_CHANGE: "any change of the version",
+    Operation.REPLACE_CA: "renewal or replacement of the CA",
     Operation.END_CERT_LOGINS: "end of certificate logins",
     Operation.ORDINARY_CA: "trust in a CA that is not for logins",
     Operation.DEFRAG_BY_RESTART: "defragmentation by a restart",
@@ -97,6 +106,9 @@ DETAILS = (
     Operation.CLAIM,
     Operation.PORT_CHANGE,
     Operation.REMOVE_ACCESS,
+    Operation.ACCESS_CHANGE,
+    Operation.VERSION_CHANGE,
+    Operation.REPLACE_CA,
     Operation.END_CERT_LOGINS,
     Operation.ORDINARY_CA,
     Operation.DEFRAG_BY_RESTART,
@@ -146,6 +158,8 @@ class Trouble(Enum):
     LOST_STATE = "lost-state"
     """The members belong to a stack whose state is gone."""
     WRONG_CLOCK = "wrong-clock"
+    EXPIRED_CA = "expired-ca"
+    """Members accept no new connection, because their CA has expired or is not valid yet."""
 
 
 def quorum_troubles(voters: int, healthy: int) -> frozenset[Trouble]:

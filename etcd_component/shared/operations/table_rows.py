@@ -75,6 +75,12 @@ _REMOVE_LATER = Remedy(
     undo=Manual(Action.UNDO_EDIT, "undo the edit that removes them"),
     up=UP,
 )
+REPLACE_EXPIRED_CA = Remedy(
+    "set {ca_cert} and {ca_key} to its renewal or to another CA, and run {up}",
+    ca_cert=Edit("etcd_ca_cert", Change.SET),
+    ca_key=Edit("etcd_ca_key", Change.SET),
+    up=UP,
+)
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
 _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE)
@@ -107,6 +113,25 @@ _TROUBLES = (
         Outcome.REFUSE,
         "the members belong to a stack whose state is lost",
         (_ADOPT,),
+    ),
+    # The backup before a change of the version runs before the members get a new CA.
+    Row(
+        "version-with-expired-ca",
+        (Trouble.EXPIRED_CA,),
+        (Op.VERSION_CHANGE,),
+        Outcome.REFUSE,
+        "the CA has expired, so no backup can be taken",
+        (remedy.by_hand(Action.OTHER, "keep the version until an update has replaced the CA"),),
+    ),
+    Row(
+        "ca-has-expired",
+        (Trouble.EXPIRED_CA,),
+        (Op.RESTART, Op.GROW, Op.SHRINK, Op.RESTORE, Op.REPAIR, Op.REJOIN, Op.ACCESS_CHANGE),
+        Outcome.REFUSE,
+        "the CA has expired",
+        (REPLACE_EXPIRED_CA,),
+        unless=(Op.REPLACE_CA,),
+        clause="so members, their settings and users cannot change",
     ),
     # These are causes of a lost quorum or voter, so they come before the rows about those.
     Row(

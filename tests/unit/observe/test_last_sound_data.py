@@ -5,12 +5,14 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.observe import last_sound_data
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.shared.members.next_start import DATA, MACHINE, Obstacle
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
 from etcd_component.status import nodes
 from tests.unit.cli.stacks import state_of
 from tests.unit.exported import stack_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 SOUND = Facts(stage="joined", owner="us", program="")
@@ -21,7 +23,7 @@ FIRST, *_, NEW = cluster(4).instances
 
 @pytest.fixture(scope="module")
 def previous():
-    return stack_of(parse(state_of(recorded(cluster(3))))).cluster("etcd")
+    return stack_of(parse(state_of(recorded(cluster(3)))))
 
 
 @pytest.mark.parametrize(
@@ -41,4 +43,5 @@ def previous():
 def test_only_the_last_sound_members_must_stay(monkeypatch, previous, model, answers, kept):
     hosts = [each.node.login.host for each in cluster(3).instances]
     monkeypatch.setattr(nodes, "inspect", lambda *args, **_: answers[hosts.index(args[2].host)])
-    assert last_sound_data.refusal(previous, model).partition(" cannot leave")[0] == kept
+    plan = checked(last_sound_data.observed(stack_plan_of(previous, model)), Stage.DELETIONS)
+    assert "".join(map(str, plan.refusals)).partition(" cannot leave")[0] == kept

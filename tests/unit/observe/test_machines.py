@@ -4,15 +4,16 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.inventory import Configuration
 from etcd_component.model import resource_types
 from etcd_component.observe import machines
-from etcd_component.plan.replaced_machines import foresee
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.resources import steering
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
+from tests.unit.checking import having_seen, in_run
 from tests.unit.exported import export, stack_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 EMPTY = {"output": "no-claim-here\nno-data-here\n"}
@@ -41,10 +42,10 @@ def previous():
 
 
 def judged(previous, model, *answers, is_preview=False):
-    plan = Configuration((model,), ())
-    asked = zip(machines.to_ask(plan, stack_of(previous)), answers, strict=False)
+    plan = in_run(stack_plan_of(previous, model), is_preview=is_preview)
+    asked = zip(machines.to_ask(plan), answers, strict=False)
     answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
-    return machines.judge(plan, stack_of(previous), answered, is_preview=is_preview)
+    return checked(having_seen(plan, machines=answered), Stage.MACHINES)
 
 
 def assert_says(messages, expected):
@@ -66,9 +67,9 @@ def assert_says(messages, expected):
     ],
 )
 def test_a_preview_foresees_replacements(previous, model, warning, error):
-    found = foresee(stack_of(previous), [model])
+    found = checked(stack_plan_of(previous, model), Stage.EDIT)
     assert_says(found.warnings, warning)
-    assert_says(found.errors, error)
+    assert_says(found.refusals, error)
 
 
 @pytest.mark.parametrize(
@@ -87,7 +88,7 @@ def test_a_preview_foresees_replacements(previous, model, warning, error):
     ],
 )
 def test_an_update_stops_for_a_member_that_is_gone(previous, model, answers, error):
-    assert_says(judged(previous, model, *answers).errors, error)
+    assert_says(judged(previous, model, *answers).refusals, error)
 
 
 def test_a_member_that_cannot_be_checked_is_a_warning(previous):
@@ -95,8 +96,8 @@ def test_a_member_that_cannot_be_checked_is_a_warning(previous):
 
 
 def test_a_machine_that_boots_fails_no_preview():
-    assert not judged(LastUpdate(), on("a"), OFF, is_preview=True).errors
-    assert judged(LastUpdate(), on("a"), OFF).errors
+    assert not judged(LastUpdate(), on("a"), OFF, is_preview=True).refusals
+    assert judged(LastUpdate(), on("a"), OFF).refusals
 
 
 @pytest.mark.parametrize(

@@ -8,13 +8,15 @@ import pytest
 from etcd_component import InvalidInventory
 from etcd_component.inventory import Configuration
 from etcd_component.observe import occupants
-from etcd_component.plan.removals import refusals
+from etcd_component.plan.removals import unsafe
 from etcd_component.preview.removals import replaced
-from etcd_component.resources import review, run, sdk
+from etcd_component.resources import display, review, run, sdk
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status import nodes
+from tests.unit.checking import having_seen
 from tests.unit.exported import stack_of
 from tests.unit.models import THREE, etcd
+from tests.unit.plans import stack_plan_of
 from tests.unit.states import after_update_to
 
 RENUMBERED = etcd({1: 10, 2: 11, 5: 12})
@@ -37,8 +39,8 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(run, "current", lambda: run.Run(previous))
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    monkeypatch.setattr(review, "observe", lambda given, *_: review.Observed(given))
-    monkeypatch.setattr(review.UpdateReview, "_warn", lambda _, text: warnings.append(text))
+    monkeypatch.setattr(review.UpdateReview, "_ask_machines", lambda _, plan: plan)
+    monkeypatch.setattr(display, "warn", warnings.append)
 
     def perform(answer):
         monkeypatch.setattr(nodes, "inspect", lambda *_: answer)
@@ -76,8 +78,12 @@ def test_no_machine_is_asked_without_a_contest(previous, monkeypatch, members):
 
 def test_the_protection_of_a_replaced_member_is_lifted_in_the_state():
     guarded = stack_of(after_update_to(etcd(THREE, safeguard=True)))
-    (error,) = refusals(guarded, [RENUMBERED], occupants={("etcd", "10.10.10.12"): "etcd-5"})
-    assert "pulumi state unprotect" in error.fix
+    (error,) = unsafe(
+        having_seen(
+            stack_plan_of(guarded, RENUMBERED), occupants={("etcd", "10.10.10.12"): "etcd-5"}
+        )
+    )
+    assert "pulumi state unprotect" in error.remedy
 
 
 def test_a_destroy_names_the_member_that_it_leaves(previous):

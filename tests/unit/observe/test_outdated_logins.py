@@ -7,11 +7,13 @@ import pytest
 from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe import logins, outdated_logins
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.values import login_of
+from tests.unit.checking import having_seen, in_run
 from tests.unit.cli.stacks import state_of
-from tests.unit.exported import stack_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.ssh_logins import OTHER_KEY, as_logged_in, relogin_result
 
@@ -37,8 +39,12 @@ def change(request, monkeypatch):
 def refusal(exported, model, clusters=None):
     previous = last_update.parse(exported)
     registered = recorded(model, before=previous).commands
-    today = [each.node.login for each in model.present]
-    return outdated_logins.refusal(stack_of(previous), registered, today, clusters)
+    plan = in_run(stack_plan_of(previous, model), commands=registered, whole_stack=not clusters)
+    if clusters:
+        own = tuple(replace(model, name=name) for name in clusters)
+        plan = replace(plan, configuration=replace(plan.configuration, clusters=own))
+    plan = having_seen(plan, outdated_logins=outdated_logins.of_deletions(plan))
+    return next(map(str, checked(plan, Stage.DELETIONS).refusals), "")
 
 
 def test_a_deleted_line_names_relogin_and_passes_after_it(change):

@@ -8,13 +8,18 @@ import pulumi
 import pytest
 
 from etcd_component.inventory import Configuration
-from etcd_component.observe import logins, outdated_logins, refused_logins
-from etcd_component.resources import review
+from etcd_component.observe import logins, refused_logins
+from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.observations import OutdatedLogin
+from etcd_component.resources import display, observation, review
+from etcd_component.resources.run import Run
 from etcd_component.ssh import client
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import StackRecord
+from tests.unit.checking import having_seen, in_run
 from tests.unit.cli.stacks import state_of
 from tests.unit.exported import stack_of, state_after
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 SUDO = 1, "", "sudo: a password is required"
@@ -32,10 +37,19 @@ def edited(seq, **values):
 
 
 def outcome(model, previous, *, may_refuse=True):
-    found = refused_logins.check(
-        Configuration((model,), ()), previous, ["etcd-1"], may_refuse=may_refuse
-    )
-    return "error" * len(found.errors) + "warning" * len(found.warnings)
+    plan = in_run(stack_plan_of(previous, model), needs_all_steps=may_refuse)
+    plan = having_seen(plan, refused_logins=refused_logins.observed(plan, ["etcd-1"]))
+    found = checked(plan, Stage.LOGINS)
+    return "error" * len(found.refusals) + "warning" * len(found.warnings)
+
+
+def of_deletions(previous, login):
+    """Return the refusal of an update that has this login, and registers no Command."""
+    (first,) = cluster(1).instances
+    model = replace(cluster(1), instances=(replace(first, node=replace(first.node, login=login)),))
+    plan = observation.deletions(stack_plan_of(previous, model))
+    (refusal,) = checked(plan, Stage.DELETIONS).refusals
+    return str(refusal)
 
 
 @pytest.mark.parametrize(
@@ -73,9 +87,9 @@ def test_a_deletion_gets_the_fix_for_sudo_unless_another_login_works(monkeypatch
         stack_of(parse(state_of(recorded(cluster(1))))),
         cluster(1).instances[0].node.login,
     )
-    assert logins.problem(login) in outdated_logins.refusal(before, (), [login], None)
+    assert logins.problem(login) in of_deletions(before, login)
     root = replace(login, user="root", sudo=False)
-    assert "`etcd-cluster relogin`" in outdated_logins.refusal(before, (), [root], None)
+    assert "`etcd-cluster relogin`" in of_deletions(before, root)
 
 
 @pytest.mark.parametrize(
@@ -91,17 +105,20 @@ def test_a_deletion_gets_the_fix_for_sudo_unless_another_login_works(monkeypatch
 def test_a_deletion_that_would_fail_lets_a_cure_run_first(
     monkeypatch, previous, model, is_preview, is_whole, only_warns
 ):
-    line = Mock(is_whole_update=is_whole, is_on=lambda _: False)
-    run = Mock(previous=previous, commands=(), invoked=Mock(line=line))
+    line = Mock(is_whole_update=is_whole, is_on=lambda _: False, replaced=())
+    run = Run(previous, invoked=Mock(line=line))
     monkeypatch.setattr(review.run, "current", lambda: run)
     monkeypatch.setattr(review.sdk, "show_errors_once", Mock())
-    monkeypatch.setattr(review.display, "warn", warn := Mock())
+    monkeypatch.setattr(display, "warn", warn := Mock())
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
-    monkeypatch.setattr(outdated_logins, "refusal", lambda *_: "nothing is deleted")
-    check = review.UpdateReview(Configuration((model,), ()))._refuse_outdated_logins(None)
+    outdated = OutdatedLogin(model.instances[0].node.login, ("etcd-1-backup",), "it is denied")
+    update = review.UpdateReview(Configuration((model,), ()))
+    update._plan = having_seen(stack_plan_of(previous, model), outdated_logins=[outdated])
+    check = update._check_deletions(None)
     if only_warns:
         asyncio.run(check)
-        warn.assert_called_once_with("nothing is deleted")
+        warn.assert_called_once()
+        assert "nothing is deleted" in warn.call_args.args[0]
     else:
         with pytest.raises(pulumi.RunError, match="nothing is deleted"):
             asyncio.run(check)

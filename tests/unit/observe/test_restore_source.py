@@ -17,7 +17,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
 from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, record, recorded
 
@@ -58,7 +58,7 @@ def find(monkeypatch, tmp_path):
 
         monkeypatch.setattr(nodes, "run_agent", run_agent)
         model = cluster(3, restore=wanted, **{"backup": Backup(), **settings})
-        located = locate(record_of(previous or formed()), model, tmp_path)
+        located = locate(plan_of(previous or formed(), model), tmp_path)
         return located and located[0].settings.restore
 
     return search
@@ -172,9 +172,11 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     expected, previous = find([backup(HOUR)], [backup(9)]), formed()
     monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
     monkeypatch.setattr("etcd_component.resources.observation.silent_ports", lambda _: [])
-    monkeypatch.setattr("etcd_component.observe.uploads.faults", lambda _: [])
+    monkeypatch.setattr("etcd_component.observe.uploads.observed", lambda _: {})
     monkeypatch.setattr("etcd_component.resources.run.can_hook", lambda: False)
-    monkeypatch.setattr("etcd_component.resources.observation.with_progress", lambda _, c, __: c)
+    monkeypatch.setattr(
+        "etcd_component.resources.observation.with_progress", lambda plan, _: (plan.cluster, ())
+    )
     monkeypatch.setattr("etcd_component.resources.restore_readings.transfer", lambda *_: [])
     model = cluster(3, backup=Backup(), restore=LATEST)
     recording = record(model, before=previous, review=True, now=NOW)

@@ -3,9 +3,12 @@
 import pytest
 
 from etcd_component.observe import running_etcd
+from etcd_component.plan.checks import Stage, checked
+from etcd_component.resources import observation
 from etcd_component.state import last_update
 from etcd_component.status.inspection import Inspection
-from tests.unit.exported import record_of
+from tests.unit.checking import in_run
+from tests.unit.plans import stack_plan_of
 from tests.unit.running import declared, found
 
 FIRST = last_update.parse({"version": 3, "deployment": {}})
@@ -38,6 +41,9 @@ def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
 
     monkeypatch.setattr(running_etcd, "_connect", connect)
     monkeypatch.setattr(running_etcd, "inspect", inspect)
-    warning = running_etcd.warning(record_of(FIRST), declared(**variables))
+    plan = observation.other_etcd(
+        in_run(stack_plan_of(FIRST, declared(**variables)), is_preview=True)
+    )
+    warning = "".join(map(str, checked(plan, Stage.OBSERVED).warnings))
     assert (len(asked), bool(warning)) == (logins, warns)
     assert ("`etcd-cluster inspect 10.0.0.1 10.0.0.2 10.0.0.3`" in warning) == warns

@@ -15,6 +15,9 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe import ssh_banner
 from etcd_component.observe.ssh_banner import silent_ports
+from etcd_component.plan.checks import Stage, checked
+from tests.unit.checking import having_seen
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node
 
 BANNER = b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n"
@@ -55,6 +58,11 @@ def short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ssh_banner, "SECONDS", 0.1)
 
 
+def refusals(configuration):
+    plan = having_seen(stack_plan_of(None), silent_ports=silent_ports(configuration))
+    return map(str, checked(plan, Stage.CONNECTIONS).refusals)
+
+
 def plan_for(ports: list[int], bastion: int | None = None, *, lost: bool = False) -> Configuration:
     """A plan with a cluster whose machines have these SSH ports."""
     model = cluster(len(ports))
@@ -75,7 +83,7 @@ def test_a_silent_port_is_reported_with_its_instance_and_a_fix(
 ) -> None:
     monkeypatch.setattr(ssh_banner, "SECONDS", 0.5)
     healthy, silent = serve(BANNER), serve()
-    (problem,) = silent_ports(plan_for([healthy, silent]))
+    (problem,) = refusals(plan_for([healthy, silent]))
     assert problem.startswith(f"etcd-2 at 127.0.0.1:{silent} accepts connections but shows no SSH")
     assert "Restart the machine" in problem
     assert "set `etcd_lost: true`" in problem
@@ -132,7 +140,7 @@ def test_a_lost_machine_is_not_checked(serve: Serve) -> None:
 @pytest.mark.usefixtures("short_timeout")
 def test_for_machines_behind_a_bastion_the_bastion_is_checked(serve: Serve) -> None:
     silent = serve()
-    (problem,) = silent_ports(plan_for([22, 22], bastion=silent))
+    (problem,) = refusals(plan_for([22, 22], bastion=silent))
     assert problem.startswith(f"the bastion 127.0.0.1:{silent} of etcd-1, etcd-2 accepts")
     assert "etcd:sshBastion" in problem
 
@@ -140,7 +148,7 @@ def test_for_machines_behind_a_bastion_the_bastion_is_checked(serve: Serve) -> N
 @pytest.mark.usefixtures("short_timeout")
 def test_the_monitor_is_checked(serve: Serve) -> None:
     monitor = Monitor(_with_ssh_port(node("10.10.10.20"), serve(), None))
-    (problem,) = silent_ports(Configuration((), (), monitor))
+    (problem,) = refusals(Configuration((), (), monitor))
     assert problem.startswith("the monitor at 127.0.0.1:")
     assert "etcd_lost" not in problem
     assert "`lost: true`" in problem

@@ -8,8 +8,8 @@ from etcd_component.observe import absent
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.state.last_update import parse
 from tests.unit.client_certificates import declared, up
-from tests.unit.exported import record_of
 from tests.unit.full_cluster import LOW, RAISED, marked, members
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster
 
 
@@ -27,7 +27,7 @@ from tests.unit.recording import cluster
 def test_only_the_removal_of_a_client_goes_on_without_it(monkeypatch, edited, down, left_out):
     previous = parse(up(declared(3)))
     monkeypatch.setattr(absent, "_is_up", lambda instance: instance.name != down)
-    assert marked(absent.with_absent_marked(record_of(previous), edited)) == left_out
+    assert marked(absent.with_absent_marked(plan_of(previous, edited))[0]) == left_out
 
 
 @pytest.mark.parametrize(("stopped", "left_out"), [((2,), ["etcd-2"]), ((2, 3), [])])
@@ -40,4 +40,4 @@ def test_a_higher_quota_does_not_wait_for_a_disk(monkeypatch, stopped, left_out)
     monkeypatch.setattr(absent, "_is_up", lambda _: True)
     monkeypatch.setattr(absent, "_members", lambda *_: members(*stopped))
     monkeypatch.setattr(absent.nodes, "inspect", inspect)
-    assert marked(absent.with_absent_marked(record_of(previous), RAISED)) == left_out
+    assert marked(absent.with_absent_marked(plan_of(previous, RAISED))[0]) == left_out

@@ -6,13 +6,18 @@ from dataclasses import replace
 import pulumi
 import pytest
 
+from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import uploads
-from etcd_component.resources import observation
+from etcd_component.plan import connections
+from etcd_component.plan.observations import UploadTrial
+from etcd_component.resources import observation, run, sdk
 from etcd_component.resources.run import Run
 from etcd_component.ssh import Login, client
+from tests.unit.checking import in_run
 from tests.unit.exported import record_of, state_after
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -31,30 +36,39 @@ def test_only_a_failed_trial_of_sftp_counts(monkeypatch, greeting, sftp, trial, 
     seen = json.dumps({"home": "", "sftp": sftp, "source": "~/.bashrc"})
     monkeypatch.setattr(client, "session", lambda *_: client.Session(0, seen, "", greeting))
     monkeypatch.setattr(client, "try_sftp", lambda *_: trial)
-    found = uploads.faults(uploads.Upload(Login("node", 22, "root"), 1))
-    assert [fault in each for each in found] == [True] * bool(fault)
+    found = connections.of_upload(uploads.trial(uploads.Upload(Login("node", 22, "root"), 1)))
+    assert [fault in str(each) for each in found] == [True] * bool(fault)
 
 
 def test_a_running_member_is_checked_only_before_an_upload(monkeypatch):
     model = cluster(3)
     previous, member = record_of(state_after(recorded(model))), model.instances[0]
-    assert not uploads.planned(previous, model, member).size
+
+    def size(**edit):
+        plan = plan_of(previous, replace(model, instances=(replace(member, **edit),)))
+        return uploads.planned(plan, plan.members[member.name]).size
+
+    assert not size()
     for edit in {"repair": 1}, {"rejoin": 1}:
-        assert uploads.planned(previous, model, replace(member, **edit)).size
+        assert size(**edit)
     monkeypatch.setattr(uploads.agent_file, "sha256", lambda: "of the next release")
-    assert uploads.planned(previous, model, member).size
+    assert size()
 
 
 def test_the_update_is_refused_before_any_step(monkeypatch):
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    monkeypatch.setattr(run, "current", Run)
+    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
-    monkeypatch.setattr(uploads, "faults", lambda _: ["it is full"])
-    with pytest.raises(pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): it is full\nNo changes"):
-        observation.observe(Configuration((cluster(1),), ()), Run(), print, str)
+    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
+    with pytest.raises(
+        pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): .*it is full.*\nNo changes"
+    ):
+        Review(Configuration((cluster(1),), ()))
 
 
 @pytest.mark.parametrize(("is_preview", "count"), [(False, 1), (True, 0)])
 def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
-    monkeypatch.setattr(uploads, "faults", lambda _: ["it is full"])
-    configuration = Configuration((), (), Monitor(cluster(1).instances[0].node))
-    assert len(uploads.obstacles(configuration, Run().previous, is_preview=is_preview)) == count
+    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
+    plan = stack_plan_of(Run().previous, monitor=Monitor(cluster(1).instances[0].node))
+    assert len(uploads.observed(in_run(plan, is_preview=is_preview))) == count

@@ -1,15 +1,18 @@
 """An update with a higher quota goes on without a machine that is down, if the quorum allows."""
 
+import re
 from dataclasses import replace
 
 import pytest
 
-from etcd_component import InvalidInventory
 from etcd_component.model import resource_names
 from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.changes import planned_changes
+from etcd_component.plan.checks import Stage, checked
+from tests.unit.checking import having_seen
 from tests.unit.exported import record_of, state_after
 from tests.unit.full_cluster import HIGH, LOW, RAISED, marked, members
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, record, recorded
 
 
@@ -19,8 +22,8 @@ def previous():
 
 
 def test_machines_are_asked_for_a_higher_quota_only(previous):
-    assert len(absent.to_ask(record_of(previous), RAISED)) == 5
-    assert absent.to_ask(record_of(previous), cluster(5, quota_bytes=LOW, log_level="warn")) == []
+    assert len(absent.to_ask(plan_of(previous, RAISED))) == 5
+    assert absent.to_ask(plan_of(previous, cluster(5, quota_bytes=LOW, log_level="warn"))) == []
 
 
 def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
@@ -33,7 +36,7 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
         "etcd-4",
         "etcd-5",
     ]
-    assert "leaves out etcd-2" in next(absent.warnings(model))
+    assert "leaves out etcd-2" in next(absent.skipped_members(plan_of(previous, model))).text
 
 
 def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
@@ -47,8 +50,9 @@ def test_no_other_restart_leaves_a_machine_out(previous):
 
 
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
-    with pytest.raises(InvalidInventory, match=r"(?s)etcd-2 does not answer.*start.*etcd_lost"):
-        absent.left_out(record_of(previous), RAISED, ["etcd-2", "etcd-3"], members(2, 3))
+    plan = having_seen(stack_plan_of(previous, RAISED), beside_absent={"etcd": members(2, 3)})
+    (refusal,) = checked(plan, Stage.ABSENT).refusals
+    assert re.search(r"(?s)etcd-2 does not answer.*start.*etcd_lost", str(refusal))
 
 
 def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):

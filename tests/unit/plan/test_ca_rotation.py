@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from etcd_component.model.resource_types import CLUSTER, STASH
-from etcd_component.plan.ca_rotation import problems
-from etcd_component.plan.refusals import refusals
+from etcd_component.plan.ca_rotation import skipped_steps
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
 from tests.unit.exported import stack_of
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster
 
 
@@ -41,10 +41,10 @@ def test_a_ca_rotation_step_is_refused_before_the_previous_step_is_complete(
 ) -> None:
     stashes = {(STASH, f"etcd-{name}"): {"output": "an earlier run"} for name in before}
     previous = stack_of(LastUpdate(outputs={(CLUSTER, "etcd"): {}, **stashes}))
-    errors = [*map(str, refusals(previous, [cluster(1, **desired)], problems))]
+    errors = [*map(str, [*skipped_steps(plan_of(previous, cluster(1, **desired)))])]
     assert len(errors) == (problem is not None)
     assert all(str(problem) in error for error in errors)
 
 
 def test_without_a_state_a_preview_refuses_no_ca_rotation_step() -> None:
-    assert refusals(UNAVAILABLE, [cluster(1, ca_trusted=(2,))], problems) == []
+    assert [*skipped_steps(plan_of(UNAVAILABLE, cluster(1, ca_trusted=(2,))))] == []

@@ -9,13 +9,15 @@ import pytest
 from dev.authority import Authority
 from etcd_component.advice.remedy import UP, Change, Edit, steps
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.plan import ca_rotation, refused_edits
+from etcd_component.plan import ca_rotation
+from etcd_component.plan.checks import Stage
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, PkiRecord
 from tests.unit.cert_logins import ON, ROTATION, errors, exported
-from tests.unit.exported import stack_of
+from tests.unit.checking import refused
 from tests.unit.half_done import interrupted
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster
 
 CAS = {number: Authority(name=f"CA {number}") for number in (1, 2, 3)}
@@ -57,7 +59,7 @@ def half(before, edit, *, is_recorded=True):
 
 
 def problems(record, edit):
-    return [*ca_rotation.problems(record, cluster(2, **edit))]
+    return [*ca_rotation.skipped_steps(plan_of(record, cluster(2, **edit)))]
 
 
 def updates(fix, edit):
@@ -85,35 +87,35 @@ def test_each_edit_is_safe_or_gets_a_way_that_is(first, second, stage):
         if stage == "unrecorded":
             record = half(after(first), second, is_recorded=False)
         found = problems(record, edit)
-        way = [*updates(found[0].fix, edit)] if found else [edit]
+        way = [*updates(found[0].remedy, edit)] if found else [edit]
         for each in way:
             assert problems(record, each) == []
             assert stay_connected(nodes, after(each)), (edit, each)
             record = nodes = after(each)
-        if not (found and "keep these settings" in found[0].fix):
+        if not (found and "keep these settings" in found[0].remedy):
             assert record.pki == after(edit).pki
 
 
 def test_the_way_back_from_the_second_step_has_two_updates():
     (found,) = problems(half(after(ROTATION[1]), ROTATION[2]), {})
-    assert "CA 2 would no longer be trusted" in found.problem
-    assert found.fix == (
+    assert "CA 2 would no longer be trusted" in found.text
+    assert found.remedy == (
         "set etcd_ca_trusted: [1, 2] and etcd_ca_signing: 1, and run `pulumi up`; give all clients"
         " their files; then repeat this edit, without etcd_ca_trusted and etcd_ca_signing, and run"
         " `pulumi up`"
     )
-    assert "`ca_trusted=[1, 2]`" in in_argument_terms(found.fix)
+    assert "`ca_trusted=[1, 2]`" in in_argument_terms(found.remedy)
 
 
 def test_a_certificate_that_only_a_node_still_has_keeps_its_ca():
     record = half(half(after(ROTATION[1]), ROTATION[2]), ROTATION[1], is_recorded=False)
-    assert "CA 2 would no longer be trusted" in problems(record, {})[0].problem
+    assert "CA 2 would no longer be trusted" in problems(record, {})[0].text
 
 
 @pytest.mark.parametrize("left", [{}, {"cert_logins": True}])
 def test_lines_that_are_deleted_in_the_last_step_get_one_message(left):
     for _, state in interrupted(exported(**ROTATION[3]), exported(**ON)):
-        (error,) = refused_edits.of_updates(stack_of(state), [cluster(3, **left)])
-        (edit,) = updates(error.fix, left)
+        (error,) = refused(state, cluster(3, **left), stage=Stage.EDIT)
+        (edit,) = updates(error.remedy, left)
         assert edit["ca_trusted"] == (2,)
         assert errors(state, **edit) == []

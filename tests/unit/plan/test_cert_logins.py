@@ -8,7 +8,8 @@ import pytest
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
-from etcd_component.plan import cert_logins, refused_edits
+from etcd_component.plan import cert_logins
+from etcd_component.plan.checks import Stage
 from etcd_component.preview.changes import access
 from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
@@ -24,8 +25,10 @@ from tests.unit.cert_logins import (
     errors,
     exported,
 )
+from tests.unit.checking import refused
 from tests.unit.exported import record_of
 from tests.unit.half_done import interrupted
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 KEYS = Permission("readwrite", "prefix", "/app/")
@@ -115,7 +118,9 @@ def test_the_ca_of_a_failed_creation_is_not_reused():
 )
 def test_prepare_names_the_next_step(done, step):
     model = cluster(3, **ROTATION[done], cert_logins="prepare")
-    (warning,) = cert_logins.warnings(record_of(parse(exported(**ROTATION[done]))), model)
+    (warning,) = map(
+        str, cert_logins.only_prepared(plan_of(parse(exported(**ROTATION[done])), model))
+    )
     assert step in warning
 
 
@@ -142,7 +147,7 @@ def test_two_clusters_cannot_share_a_ca_for_logins(second, count):
         cluster(1, name, cert_logins=True, ca_cert=pem, ca_key="KEY")
         for name, pem in (("prod", FOR_LOGINS), ("test", second))
     ]
-    assert len(refused_edits.overriding(StackRecord(), clusters)) == count
+    assert len(refused(StackRecord(), *clusters, stage=Stage.PRECONDITION)) == count
 
 
 def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():

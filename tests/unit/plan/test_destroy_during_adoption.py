@@ -5,6 +5,7 @@ from dataclasses import replace
 from etcd_component.plan import conflicts
 from etcd_component.shared.operations.operations import Operation
 from tests.unit.exported import record_of, state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -13,9 +14,9 @@ def test_no_user_is_removed_by_the_update_that_takes_the_destroy_back():
     gone = {"etcd-adoption-finished", "etcd-access", "etcd-1-rollout"}
     record = record_of(state_after(recorded(model), without=lambda each: each.name in gone))
     assert record.under_way == {Operation.ADOPTION, Operation.DESTROY}
-    assert not [*conflicts.problems(record, model)]
+    assert not [*conflicts.must_wait(plan_of(record, model))]
 
     with_user = replace(record, declared={**record.declared, "users": {"app": []}})
-    (found,) = conflicts.problems(with_user, model)
-    assert found.problem.startswith("user app cannot be removed")
-    assert found.fix.endswith("[rule: access-during-destroy]")
+    (found,) = conflicts.must_wait(plan_of(with_user, model))
+    assert found.text.startswith("user app cannot be removed")
+    assert found.remedy.endswith("[rule: access-during-destroy]")

@@ -10,7 +10,8 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import root_password
 from etcd_component.observe import adoption
-from etcd_component.plan import erased_members, refused_edits
+from etcd_component.plan import erased_members
+from etcd_component.plan.checks import Stage
 from etcd_component.shared.adoption.found import OURS, Access, Installed
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
@@ -18,6 +19,7 @@ from etcd_component.status import desired
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Observation
+from tests.unit.checking import refused
 from tests.unit.cli.inspections import on
 from tests.unit.exported import export
 from tests.unit.recording import cluster, recorded
@@ -60,7 +62,7 @@ def status(state):
 )
 def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypatch, capsys):
     state = failed_at(model, *left)
-    (error,) = refused_edits.overriding(from_export(state), [model])
+    (error,) = refused(from_export(state), model, stage=Stage.PRECONDITION)
     monkeypatch.setattr(destroy.backend, "export_state", lambda *_, **__: state)
     monkeypatch.setattr(destroy, "recover", lambda _: None)
     with pytest.raises(destroy.ReportedError, match="No changes were made"):
@@ -71,8 +73,8 @@ def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypa
         assert loss in text
         assert way in text
     assert "to finish it" not in status(state).message
-    assert status(state).steps == steps(error.fix)
-    assert [each for each in steps(error.fix) if isinstance(each, Command)] == [DESTROY, UP]
+    assert status(state).steps == steps(error.remedy)
+    assert [each for each in steps(error.remedy) if isinstance(each, Command)] == [DESTROY, UP]
 
 
 @pytest.mark.parametrize(("settings", "way"), [({}, SNAPSHOT), ({"rm_data": False}, "to keep the")])

@@ -29,17 +29,20 @@ def declared(*hosts):
     return replace(model, instances=tuple(instances))
 
 
+def returning(previous, model, restored):
+    record = replace(record_of(previous), restored=restored)
+    return fencing.return_with_former_data(plan_of(record, model))
+
+
 def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):
-    (error,) = fencing.problems(record_of(previous), declared({"rejoin": 1}, {}, {}), 1)
+    (error,) = returning(previous, declared({"rejoin": 1}, {}, {}), 1)
     assert "set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (" in str(error)
-    assert not list(
-        fencing.problems(record_of(previous), declared({"rejoin": 1}, {"lost": True}, {}), 1)
-    )
-    assert not list(fencing.problems(record_of(previous), declared({}, {}, {}), 0))
+    assert not list(returning(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
+    assert not list(returning(previous, declared({}, {}, {}), 0))
 
 
 def test_a_member_with_the_restored_data_must_stay(previous):
-    (error,) = fencing.problems(record_of(previous), declared({"rejoin": 1}, {"rejoin": 1}), 1)
+    (error,) = returning(previous, declared({"rejoin": 1}, {"rejoin": 1}), 1)
     assert "keep etcd-3 in the inventory" in str(error)
 
 
@@ -55,7 +58,7 @@ def test_the_operator_is_told_which_machines_to_fence(previous):
 
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):
     model = declared({}, {}, {"lost": True})
-    (error,) = fencing.problems(record_of(previous), model, 1)
+    (error,) = returning(previous, model, 1)
     assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
     assert "etcd_rejoin" not in str(error)
     assert [each.name for each in fencing.returning(record_of(previous), model, 1)] == [

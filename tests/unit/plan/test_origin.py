@@ -8,10 +8,11 @@ import pytest
 
 from etcd_component.model import Cluster
 from etcd_component.plan.origin import refusal
-from etcd_component.plan.removals import refusals
+from etcd_component.plan.removals import unsafe
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import UNAVAILABLE
-from tests.unit.exported import export, stack_of
+from tests.unit.exported import export
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 ORIGIN = ["10.10.10.10", "/data/etcd", "voter"]
@@ -59,5 +60,5 @@ def test_new_addresses_are_left_to_the_machines() -> None:
         third,
     )
     for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
-        assert refusals(stack_of(readable), [model]) == []
-    assert refusals(UNAVAILABLE, [moved]) == []
+        assert unsafe(stack_plan_of(readable, model)) == []
+    assert unsafe(stack_plan_of(UNAVAILABLE, moved)) == []

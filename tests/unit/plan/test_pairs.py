@@ -7,17 +7,17 @@ from the state to the record, through the table and all other refusals, to the p
 import pytest
 
 from etcd_component.advice.remedy import steps
-from etcd_component.plan import conflicts, refused_edits, restore_refusals
-from etcd_component.plan.removals import refusals as removal_refusals
+from etcd_component.plan import conflicts
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import parse
+from tests.unit.checking import refused
 from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import begun, exported, interrupted, interrupted_exports
 from tests.unit.models import setting
 from tests.unit.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import NOW, recorded
 
 REFUSED = {
@@ -40,12 +40,7 @@ each_operation = pytest.mark.parametrize(
 
 
 def refusals(previous, model):
-    errors = refused_edits.overriding(stack_of(previous), [model]) or [
-        *refused_edits.of_updates(stack_of(previous), [model]),
-        *removal_refusals(stack_of(previous), [model]),
-        *restore_refusals.problems(record_of(previous), model),
-    ]
-    return [str(error) for error in errors]
+    return [*map(str, refused(previous, model))]
 
 
 def preview(previous, model):
@@ -91,8 +86,8 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
 def test_a_member_moves_in_half_an_upgrade_only_once_another_has_the_version():
     model, points, _ = update("created", Operation.UPGRADE)
     moved = EDITS[Operation.MOVE](model)
-    assert [*conflicts.problems(record_of(points["after etcd-3-config"]), moved)] != []
-    assert [*conflicts.problems(record_of(points["after etcd-1-rollout"]), moved)] == []
+    assert [*conflicts.must_wait(plan_of(points["after etcd-3-config"], moved))] != []
+    assert [*conflicts.must_wait(plan_of(points["after etcd-1-rollout"], moved))] == []
 
 
 def test_the_preview_says_that_a_reverted_restore_is_given_up():
@@ -112,12 +107,12 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
     waiting = set()
     for asked, edit in (EDITS | CURES).items():
         for point, state in points.items():
-            for problem in conflicts.problems(record_of(state), edit(model)):
+            for problem in conflicts.must_wait(plan_of(state, edit(model))):
                 waiting.add(asked)
-                assert steps(problem.fix), (point, asked)
+                assert steps(problem.remedy), (point, asked)
             assert preview(state, edit(model))
         # The advice: the same update again, which goes on, and then this edit.
-        assert [*conflicts.problems(record_of(finished), edit(model))] == [], asked
+        assert [*conflicts.must_wait(plan_of(finished, edit(model)))] == [], asked
     assert waiting == REFUSED.get(operation, set())
 
 

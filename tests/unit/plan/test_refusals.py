@@ -9,11 +9,14 @@ import pytest
 
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
-from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
+from etcd_component.plan.checks import Stage
+from etcd_component.plan.learners import no_room_to_join
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, record_of, stack_of, state_after
+from tests.unit.checking import refused
+from tests.unit.exported import export, record_of, state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -30,7 +33,7 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
 
 
 def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
-    return [str(error) for error in refusals(stack_of(before), [desired], expected_problems)]
+    return [str(error) for error in refused(before, desired, stage=Stage.PREDICTION)]
 
 
 SKIPPED = (
@@ -72,8 +75,8 @@ def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     before = state_after(recorded(learner))
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
     assert "etcd-2 is a learner" in refusals
-    (found,) = conflicts.problems(record_of(after("3.6.14", 1)), cluster(2, version="3.7.1"))
-    assert found.problem == "etcd-2 cannot join while the same update begins the upgrade"
+    (found,) = conflicts.must_wait(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
+    assert found.text == "etcd-2 cannot join while the same update begins the upgrade"
     assert refusals_of(after("3.6.14", 1), cluster(2, version="3.6.16")) == []
 
 
@@ -157,9 +160,7 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
         return dataclasses.replace(model, instances=instances)
 
     before = state_after(recorded(model_of((1, 2), learner=True)))
-    errors = refusals(
-        stack_of(before), [model_of(numbers, learner=not promoted)], learner_conflicts
-    )
+    errors = [*no_room_to_join(plan_of(before, model_of(numbers, learner=not promoted)))]
     assert len(errors) == refused
 
 
@@ -171,11 +172,11 @@ def test_a_half_done_join_lets_no_further_member_into_a_change_of_version(change
     before = recorded(cluster(2, version="3.6.14"))
     joining = record_of(state_after(before, without=lambda each: each.name in unjoined))
     assert joining.under_way == {Operation.GROW}
-    assert not [*conflicts.problems(joining, cluster(3, version="3.6.14"))]
-    (found,) = conflicts.problems(joining, cluster(3, version=version))
-    assert found.fix.endswith("[rule: version-during-join]")
+    assert not [*conflicts.must_wait(plan_of(joining, cluster(3, version="3.6.14")))]
+    (found,) = conflicts.must_wait(plan_of(joining, cluster(3, version=version)))
+    assert found.remedy.endswith("[rule: version-during-join]")
 
     both = dataclasses.replace(joining, under_way=joining.under_way | {change})
-    (found,) = conflicts.problems(both, cluster(3, version=version))
-    assert found.problem == f"etcd-3 cannot join while the {change.noun} has not finished"
-    assert not [*conflicts.problems(both, cluster(2, version=version))]
+    (found,) = conflicts.must_wait(plan_of(both, cluster(3, version=version)))
+    assert found.text == f"etcd-3 cannot join while the {change.noun} has not finished"
+    assert not [*conflicts.must_wait(plan_of(both, cluster(2, version=version)))]

@@ -8,9 +8,10 @@ import pytest
 
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.pulumi_arguments import to_replace
-from etcd_component.plan.replacements import refusals
+from etcd_component.plan import replacements
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import stack_of
+from tests.unit.checking import in_run
+from tests.unit.plans import stack_plan_of
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"
 INSTANCE = f"{CLUSTER_URN}etcd-component:index:Instance$command:remote:Command::"
@@ -63,7 +64,7 @@ def state(*more: dict[str, Any]) -> LastUpdate:
     ],
 )
 def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: str) -> None:
-    (error,) = refusals(stack_of(state()), [pattern])
+    (error,) = replacements.unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
     assert problem in str(error)
 
 
@@ -82,18 +83,24 @@ def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: str)
     ],
 )
 def test_a_safe_replacement_is_not_refused(pattern: str) -> None:
-    assert refusals(stack_of(state()), [pattern]) == ()
+    assert replacements.unsafe(in_run(stack_plan_of(state()), replaced=[pattern])) == ()
 
 
 def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
-    (error,) = refusals(stack_of(state(resource(f"{INSTANCE}etcd-4-node", taint=True))), [])
-    assert error.location == "`taint` of etcd-4-node"
+    (error,) = replacements.unsafe(
+        in_run(stack_plan_of(state(resource(f"{INSTANCE}etcd-4-node", taint=True))), replaced=[])
+    )
+    assert error.place == "`taint` of etcd-4-node"
 
 
 def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
     urn = f"{CA}/privateKey:PrivateKey::etcd-ca"
-    errors = refusals(stack_of(state(resource(urn, taint=True))), [])
-    assert f"run `pulumi state untaint '{urn}'`" in str(InvalidInventory(errors))
+    errors = replacements.unsafe(
+        in_run(stack_plan_of(state(resource(urn, taint=True))), replaced=[])
+    )
+    assert f"run `pulumi state untaint '{urn}'`" in str(
+        InvalidInventory(each.as_error() for each in errors)
+    )
 
 
 def test_replace_options_are_read_from_arguments_and_environment() -> None:

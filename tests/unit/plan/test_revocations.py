@@ -14,14 +14,16 @@ from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
 from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, Resource, parse
+from tests.unit.checking import in_run
 from tests.unit.client_certificates import (
     current,
     declared,
     resource,
     up,
 )
-from tests.unit.exported import export, record_of, stack_of, with_client_certificates
+from tests.unit.exported import export, record_of, with_client_certificates
 from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, record, serial
 
 CA, KEY = sample_ca.generate()
@@ -159,7 +161,7 @@ def test_the_serial_numbers_cannot_be_replaced():
     kind = resource_types.LOCAL_COMMAND
     urn = f"urn:pulumi:s::p::{resource_types.CLIENT}${kind}::etcd:tool:serials-1"
     previous = LastUpdate(resources=(Resource(urn, kind, tainted=False),))
-    (error,) = replacements.refusals(stack_of(previous), [urn])
+    (error,) = replacements.unsafe(in_run(stack_plan_of(previous), replaced=[urn]))
     assert "could not revoke them" in str(error)
 
 

@@ -6,10 +6,11 @@ import pytest
 
 from etcd_component.model import User
 from etcd_component.plan import conflicts
-from etcd_component.plan.root_password import refusals
+from etcd_component.plan.root_password import unknown_password
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import StackRecord
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -25,17 +26,19 @@ def after(generation: int) -> LastUpdate:
 def test_the_root_password_generation_can_only_be_raised_by_one(
     before: int, desired: int, refused: bool
 ) -> None:
-    errors = [*refusals(stack_of(after(before)), [cluster(1, root_password_generation=desired)])]
-    assert [error.location for error in errors] == (["cluster etcd"] if refused else [])
+    errors = [
+        *unknown_password(plan_of(after(before), cluster(1, root_password_generation=desired)))
+    ]
+    assert [error.place for error in errors] == (["cluster etcd"] if refused else [])
 
 
 def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
     desired = [cluster(1, root_password_generation=5)]
-    assert [*refusals(StackRecord(), desired)] == []
+    assert [*unknown_password(plan_of(StackRecord(), *desired))] == []
 
 
 def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
     previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
-    assert [*conflicts.problems(record_of(previous), cluster(1))] == []
-    (problem,) = conflicts.problems(record_of(previous), cluster(1, root_password_generation=2))
-    assert problem.problem.startswith("user app cannot be removed in an update that changes root's")
+    assert [*conflicts.must_wait(plan_of(previous, cluster(1)))] == []
+    (problem,) = conflicts.must_wait(plan_of(previous, cluster(1, root_password_generation=2)))
+    assert problem.text.startswith("user app cannot be removed in an update that changes root's")

@@ -8,23 +8,24 @@ import pytest
 
 from etcd_component import render
 from etcd_component.advice.remedy import Edit, steps
-from etcd_component.inventory import Configuration
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.plan.restore import seed
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
-from etcd_component.resources.observation import Observed
-from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.reporter import Reporter, _up_to_date
+from etcd_component.resources.run import Run
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
 from tests.unit import half_done
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.checking import having_seen
+from tests.unit.exported import record_of, state_after
 from tests.unit.models import with_instance
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import OWNER, cluster, recorded
 from tests.unit.status.observations import (
     exported,
@@ -55,9 +56,11 @@ def restoring(monkeypatch, tmp_path):
 
     def ask(*answers, wanted=LATEST):
         monkeypatch.setattr(nodes, "inspect", lambda _cluster, _data, index: answers[index])
-        return with_progress(
-            record_of(older()), cluster(3, backup=Backup(), restore=wanted), tmp_path
-        )
+        model = cluster(3, backup=Backup(), restore=wanted)
+        model, behind = with_progress(plan_of(older(), model), tmp_path)
+        plan = having_seen(stack_plan_of(older(), model), not_restored=behind)
+        Reporter(Run()).problems(checked(plan, Stage.OBSERVED), Stage.OBSERVED)
+        return model
 
     return ask
 
@@ -71,7 +74,7 @@ def test_a_restore_that_all_nodes_have_done_replaces_nothing_and_needs_no_backup
         " (another needs etcd_restore.number: 4); the current data stays, and only the state is"
         " brought up to date."
     )
-    assert locate(record_of(older()), model, tmp_path) is None
+    assert locate(plan_of(older(), model), tmp_path) is None
 
 
 @pytest.mark.parametrize("first", [NOT_YET, RESET, "no answer", Facts("", "", "none")])
@@ -153,9 +156,7 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
         settings = render.etcd_config(model, model.instances[seq - 1])
         observation = with_facts(observation, seq, version="3.7.3", settings=settings)
     previous = points["after etcd-3-config"]
-    review = object.__new__(UpdateReview)
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
-    review._previous = stack_of(previous)
-    review._observed = Observed(Configuration((model,), ()), drift=observer)
-    text = planned(stack_plan_of(previous, model), up_to_date=review._up_to_date()).text
+    plan = stack_plan_of(previous, model)
+    text = planned(plan, up_to_date=_up_to_date(plan, observer)).text
     assert text.startswith(f"Cluster etcd: {expected}")

@@ -11,13 +11,14 @@ import pytest
 
 from etcd_component.cli.main import main
 from etcd_component.model import Cluster, resource_types
-from etcd_component.plan.removals import refusals
+from etcd_component.plan.removals import unsafe
 from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
 from tests.unit.exported import export, stack_of, state_after
 from tests.unit.models import THREE, cluster_at, etcd
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.states import after_update_to
 
@@ -42,7 +43,8 @@ class Removals(NamedTuple):
 
 def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
     return Removals(
-        *(tuple(each(stack_of(previous), clusters)) for each in (refusals, leaving, safeguards))
+        tuple(unsafe(stack_plan_of(previous, *clusters))),
+        *(tuple(each(stack_of(previous), clusters)) for each in (leaving, safeguards)),
     )
 
 
@@ -179,11 +181,11 @@ def test_a_changed_number_of_a_member_is_refused(
     three: LastUpdate, members: dict[int, int], expected: dict[str, tuple[str, str]]
 ) -> None:
     result = removals(three, [etcd(members)])
-    assert {refusal.location for refusal in result.refusals} == set(expected)
+    assert {refusal.place for refusal in result.refusals} == set(expected)
     for refusal in result.refusals:
-        old, new = expected[refusal.location]
-        assert f"this machine is {old}, a member of cluster etcd, and not {new}" in refusal.problem
-        assert f"restore etcd_seq: {old.removeprefix('etcd-')};" in refusal.fix
+        old, new = expected[refusal.place]
+        assert f"this machine is {old}, a member of cluster etcd, and not {new}" in refusal.text
+        assert f"restore etcd_seq: {old.removeprefix('etcd-')};" in refusal.remedy
 
 
 def test_the_number_of_an_instance_that_never_joined_can_be_changed() -> None:

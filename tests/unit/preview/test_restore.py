@@ -8,17 +8,22 @@ from pathlib import Path
 import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
-from etcd_component.observe import restore_file
+from etcd_component.observe import edit
 from etcd_component.observe.restore_source import locate
-from etcd_component.plan import conflicts, restore_refusals
-from etcd_component.plan.refusals import expected_problems, refusals
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.checking import refused
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 LATEST = Restore(1, backup="latest")
-RULES = conflicts.problems, restore_refusals.problems, restore_file.problems
+
+
+def of_restore(previous, model):
+    plan = edit.observed(stack_plan_of(previous, model), may_connect=False)
+    return checked(plan, Stage.EDIT).refusals
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +42,7 @@ def cluster_with_restore(
 
 
 def refusal_text(previous: LastUpdate, desired: Cluster) -> str:
-    return " ".join(map(str, refusals(stack_of(previous), [desired], *RULES)))
+    return " ".join(map(str, of_restore(previous, desired)))
 
 
 def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
@@ -57,12 +62,12 @@ def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
 
 def test_a_restore_from_a_survivor_is_allowed_without_a_quorum(three: LastUpdate) -> None:
     survivor = cluster_with_restore(Restore(1, survivor="etcd-3"), lost=(1, 2))
-    assert refusals(stack_of(three), [survivor], expected_problems) == []
+    assert refused(three, survivor, stage=Stage.PREDICTION) == []
     without = dataclasses.replace(
         survivor, settings=dataclasses.replace(survivor.settings, restore=None)
     )
-    (error,) = refusals(stack_of(three), [without], expected_problems)
-    assert "restore the data of a survivor (etcd_restore)" in error.fix
+    (error,) = refused(three, without, stage=Stage.PREDICTION)
+    assert "restore the data of a survivor (etcd_restore)" in error.remedy
 
 
 def test_each_restore_needs_a_new_number() -> None:
@@ -134,7 +139,7 @@ def test_an_unusable_file_is_one_error(three, tmp_path, message):
     file = tmp_path / "copied.db"
     desired = cluster(3, restore=Restore(1, file=str(file)), quota_bytes=2 << 20)
     file.write_bytes(FILES[message])
-    (error,) = refusals(stack_of(three), [desired], *RULES)
+    (error,) = of_restore(three, desired)
     assert message in str(error)
     # A member's file has no checksum, and preallocated space that does not count.
     file.write_bytes(databases.database() + bytes(2 << 20))
@@ -142,12 +147,12 @@ def test_an_unusable_file_is_one_error(three, tmp_path, message):
 
 
 def test_only_a_restore_from_a_backup_searches_the_nodes(three: LastUpdate, tmp_path: Path) -> None:
-    assert locate(record_of(three), cluster(3), tmp_path) is None
+    assert locate(plan_of(three, cluster(3)), tmp_path) is None
     assert (
-        locate(record_of(three), cluster_with_restore(Restore(1, survivor="etcd-1")), tmp_path)
+        locate(plan_of(three, cluster_with_restore(Restore(1, survivor="etcd-1"))), tmp_path)
         is None
     )
     assert (
-        locate(record_of(three), cluster_with_restore(Restore(1, file="/a/snapshot.db")), tmp_path)
+        locate(plan_of(three, cluster_with_restore(Restore(1, file="/a/snapshot.db"))), tmp_path)
         is None
     )

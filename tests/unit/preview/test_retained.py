@@ -4,12 +4,14 @@ import pytest
 
 from etcd_component.model import Monitor, User, resource_types
 from etcd_component.plan.changes import planned_changes
-from etcd_component.preview import retained
+from etcd_component.plan.retained import still_in_effect
 from etcd_component.preview.changes import monitor
 from etcd_component.preview.removals import leaving
 from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
+from tests.unit.checking import in_run
 from tests.unit.exported import export
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 
@@ -67,11 +69,13 @@ def test_an_uninstall_that_depends_on_another_resource_says_so(having):
 
 def test_a_retained_user_stays_in_effect(having, recording):
     names = {name for _, name in recording.resources if not name.startswith("etcd-3")}
-    assert not [*retained.warnings(having("etcd"), cluster(2), names)]
+    assert not [*still_in_effect(in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names))]
     names.remove("etcd-user-bob")
-    (text,) = retained.warnings(having("etcd"), cluster(2), names)
-    assert text.startswith("cluster etcd: etcd-user-bob is removed from the state only")
-    assert not [*retained.warnings(having("monitor"), cluster(2), names)]
+    (warning,) = still_in_effect(in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names))
+    assert str(warning).startswith("cluster etcd: etcd-user-bob is removed from the state only")
+    assert not [
+        *still_in_effect(in_run(stack_plan_of(having("monitor"), cluster(2)), commands=names))
+    ]
 
 
 def test_the_option_is_known_without_an_export():

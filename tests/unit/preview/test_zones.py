@@ -5,10 +5,11 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.preview import zones
+from etcd_component.plan.zones import weak_layout
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import record_of, state_after
+from tests.unit.checking import in_run
+from tests.unit.exported import state_after
 from tests.unit.plans import stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.zoned import zoned
@@ -16,7 +17,7 @@ from tests.unit.zoned import zoned
 
 def warnings(model, before=None, others=()):
     previous = state_after(recorded(before)) if before else LastUpdate()
-    return list(zones.warnings(record_of(previous), model, others))
+    return [*map(str, weak_layout(in_run(stack_plan_of(previous, model), declared=others)))]
 
 
 @pytest.mark.parametrize("parameter", ["etcd_zone", "etcd_leader_zone"])

@@ -19,7 +19,7 @@ from tests.unit.adopted_states import (
 )
 from tests.unit.exported import record_of, state_after
 from tests.unit.models import with_all
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 WITH_KEY = {**KEYLESS, "ca_key": unlocked(FORMER.key)}
@@ -46,9 +46,9 @@ def preview(previous, **settings):
 
 def warnings(previous, days=0, **settings):
     model = adoption.from_record(record_of(previous), cluster(2, **settings))
-    return " ".join(
-        adopted_settings.warnings(record_of(previous), model, NOW + timedelta(days=days))
-    )
+    plan = plan_of(previous, model, (NOW + timedelta(days=days)).timestamp())
+    checks = adopted_settings.authentication_is_off, adopted_settings.expiring_certificates
+    return " ".join(str(each) for check in checks for each in check(plan))
 
 
 def test_without_the_key_members_get_no_certificate_and_ca_1_issues_the_others():

@@ -8,8 +8,8 @@ import pytest
 from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor, Restore
-from etcd_component.plan import fencing
-from etcd_component.preview import left_behind, removals
+from etcd_component.plan import fencing, left_behind
+from etcd_component.preview import removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.left_behind import UNRECORDED
@@ -17,6 +17,7 @@ from etcd_component.status import desired
 from tests.unit import destroying
 from tests.unit.exported import export, record_of, stack_of, state_after
 from tests.unit.models import with_instance
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, node, record, recorded, run_after
 from tests.unit.status.observations import exported
 
@@ -51,7 +52,7 @@ def tidied(restored):
 
 
 def said(previous, model):
-    return " ".join(left_behind.warnings(record_of(previous), model))
+    return " ".join(map(str, left_behind.weakened_fence(plan_of(previous, model))))
 
 
 def test_members_that_never_saw_the_lost_machines_learn_of_them(tidied):

@@ -4,19 +4,19 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
-from etcd_component.plan import conflicts, moves, refused_edits
-from etcd_component.plan.refusals import refusals
+from etcd_component.plan import moves
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
+from tests.unit.checking import having_seen, refused
 from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import exported, interrupted
 from tests.unit.models import with_instance
-from tests.unit.plans import plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
@@ -102,9 +102,7 @@ def test_a_later_rejoin_needs_no_data(move):
     ],
 )
 def test_some_edits_need_an_update_of_their_own(before, model, error):
-    errors = "".join(
-        map(str, refusals(stack_of(before), [model], moves.problems, conflicts.problems))
-    )
+    errors = "".join(map(str, refused(before, model, stage=Stage.EDIT)))
     assert error in errors if error else not errors
 
 
@@ -117,7 +115,7 @@ def test_a_learner_keeps_its_peer_url_where_etcd_would_call_it_a_voter(edit, ver
     model = with_instance(cluster(2, version=version), 2, learner=True)
     previous = state(recorded(model))
     for seq, expected in ((1, False), (2, is_refused)):
-        errors = refused_edits.of_updates(stack_of(previous), [with_instance(model, seq, **edit)])
+        errors = refused(previous, with_instance(model, seq, **edit), stage=Stage.EDIT)
         assert ("the learner etcd-2 cannot get another peer URL" in str(errors)) == expected
 
 
@@ -131,9 +129,9 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
     reached = [*points][: [*points].index(announcing)]
     assert "after etcd-2-config" in reached
     for point in reached:
-        assert refused_edits.of_updates(stack_of(points[point]), [model]) == [], point
+        assert refused(points[point], model, stage=Stage.EDIT) == [], point
         lost = with_instance(model, 2, lost=True, **edit)
-        assert refused_edits.of_updates(stack_of(points[point]), [lost]) == [], point
+        assert refused(points[point], lost, stage=Stage.EDIT) == [], point
 
 
 @pytest.mark.parametrize(
@@ -148,12 +146,12 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
     ],
 )
 def test_the_data_must_be_at_the_new_address(before, output, problem, error):
-    plan = Configuration((moved(),), ())
-    (asked,) = machines.to_ask(plan, stack_of(before))
+    plan = stack_plan_of(before, moved())
+    (asked,) = machines.to_ask(plan)
     owner = before.stashed("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)
-    found = machines.judge(plan, stack_of(before), {asked: answer}, is_preview=False)
-    errors = "".join(map(str, found.errors))
+    found = checked(having_seen(plan, machines={asked: answer}), Stage.MACHINES)
+    errors = "".join(map(str, found.refusals))
     assert error in errors if error else not errors
 
 

@@ -9,7 +9,9 @@ from etcd_component.model import Backup, Restore
 from etcd_component.plan import absent, replacements
 from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.checking import in_run
+from tests.unit.exported import record_of, state_after
+from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, record, recorded
 from tests.unit.ssh_logins import LOGINS, as_logged_in, state_of
 
@@ -91,7 +93,7 @@ def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
 
 
 def test_deferred_backup_may_be_replaced():
-    assert not replacements.refusals(stack_of(state()), [f"**::{BACKUP}"])
+    assert not replacements.unsafe(in_run(stack_plan_of(state()), replaced=[f"**::{BACKUP}"]))
 
 
 def test_cluster_that_may_have_members_is_not_new():

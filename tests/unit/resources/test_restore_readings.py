@@ -45,7 +45,7 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     file = tmp_path / "old.db"
     file.write_bytes(databases.snapshot(keys={"/pg/old/initialize": "7589012345678901234"}))
     previous = record_of(state_after(recorded(cluster(3))))
-    model = with_scopes(previous, cluster(3, restore=Restore(1, file=str(file))), None)
+    model = with_scopes(plan_of(previous, cluster(3, restore=Restore(1, file=str(file)))), None)
     text = " ".join(changes(plan_of(previous, model)))
     assert "keys in /pg/now/, /pg/old/ and any other scope are NOT TAKEN BACK" in text
     assert "locks and keys on a lease return for one TTL" in text

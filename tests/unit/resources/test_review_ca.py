@@ -6,11 +6,11 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
-from etcd_component.plan import expired_ca
+from etcd_component.plan import conflicts
 from etcd_component.preview.changes.summary import planned
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.exported import stack_of, state_after
 from tests.unit.external_cas import EXPIRED, OTHER, OWN, RENEWED, VALID, after, external, refusal
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, record, recorded
 
 
@@ -85,8 +85,8 @@ def test_repair_and_rejoin_wait_for_a_valid_ca(counter):
     model = cluster(3, **EXPIRED)
     raised = tuple(replace(instance, **{counter: 1}) for instance in model.instances)
     model = replace(model, instances=raised)
-    assert [*expired_ca.problems(record_of(after(**EXPIRED)), model)]
-    assert not [*expired_ca.problems(record_of(state_after(recorded(model))), model)]
+    assert [*conflicts.must_wait_for_valid_ca(plan_of(after(**EXPIRED), model))]
+    assert not [*conflicts.must_wait_for_valid_ca(plan_of(state_after(recorded(model)), model))]
 
 
 def inventory(settings):

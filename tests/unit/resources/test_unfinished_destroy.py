@@ -5,17 +5,20 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Instance, Restore, User
-from etcd_component.observe import logins, outdated_logins
-from etcd_component.plan import refused_edits, removals
-from etcd_component.plan.refusals import expected_problems, refusals
+from etcd_component.observe import logins
+from etcd_component.plan import removals
+from etcd_component.plan.checks import Stage, checked
 from etcd_component.preview.removals import leaving
+from etcd_component.resources import observation
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state.last_update import parse
 from tests.unit import destroying
+from tests.unit.checking import refused
 from tests.unit.destroying import THREE, created, only_nodes_left
 from tests.unit.exported import record_of, stack_of
 from tests.unit.models import with_instance
+from tests.unit.plans import stack_plan_of
 from tests.unit.preview.summaries import summary
 from tests.unit.recording import cluster, node, record, recorded
 from tests.unit.stored_by_0_2 import STATE as STATE_OF_0_2
@@ -96,7 +99,7 @@ def test_a_new_address_moves_the_member_and_uninstalls_nothing(states, deleted):
     ],
 )
 def test_edits_that_would_erase_a_member_are_refused_as_ever(failed, edited, error):
-    assert error in str(removals.refusals(stack_of(failed), [edited])[0])
+    assert error in str(removals.unsafe(stack_plan_of(failed, edited))[0])
 
 
 def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
@@ -156,7 +159,7 @@ def test_the_preview_of_a_plain_update_names_no_other_change():
 def test_another_version_is_described_and_checked(failed):
     assert "are upgraded from etcd 3.6.14 to 3.7.1" in summary(failed, cluster(3, version="3.7.1"))
     old = destroying.stopped_before(created(cluster(3, version="3.5.33")), "etcd-3-guard")
-    (error,) = refusals(stack_of(old), [cluster(3, version="3.7.1")], expected_problems)
+    (error,) = refused(old, cluster(3, version="3.7.1"), stage=Stage.PREDICTION)
     assert "cannot change etcd 3.5.33 to 3.7.1" in str(error)
 
 
@@ -186,15 +189,15 @@ def test_an_earlier_move_is_not_announced_again():
 def test_a_user_cannot_be_removed_by_the_update_that_takes_the_destroy_back():
     model = cluster(3, users=(User("app", ()),))
     state = destroying.stopped_before(created(model), "etcd-3-guard")
-    assert refused_edits.of_updates(stack_of(state), [model]) == []
-    (error,) = refused_edits.of_updates(stack_of(state), [THREE])
+    assert refused(state, model, stage=Stage.EDIT) == []
+    (error,) = refused(state, THREE, stage=Stage.EDIT)
     assert "user app cannot be removed in an update that takes back" in str(error)
 
 
 def test_members_whose_credentials_are_deleted_are_not_taken_for_a_new_cluster():
     state = only_nodes_left(created())
     assert record_of(state).under_way == {Operation.DESTROY}
-    (error,) = refused_edits.overriding(stack_of(state), [THREE])
+    (error,) = refused(state, THREE, stage=Stage.PRECONDITION)
     assert "has deleted root's password from the state, but not uninstalled etcd-1," in str(error)
 
 
@@ -220,9 +223,9 @@ def test_the_nodes_give_up_a_restore_whose_steps_the_destroy_has_deleted():
 
 def test_an_outdated_login_is_named_before_a_member_is_to_leave(failed, monkeypatch):
     monkeypatch.setattr(logins, "problem", lambda _: failure("Permission denied", kind=Kind.DENIED))
-    assert outdated_logins.refusal_to_leave(stack_of(failed), THREE, []) == ""
+    assert refusal_to_leave(failed, THREE) == ""
     two = replace(THREE, instances=THREE.instances[1:])
-    assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(stack_of(failed), two, [])
+    assert "`etcd-cluster relogin`" in refusal_to_leave(failed, two)
 
 
 def test_a_node_that_may_be_uninstalled_gets_the_agent_and_its_claim_again(states, failed):
@@ -261,3 +264,8 @@ def test_a_machine_that_keeps_a_released_agent_gets_no_removal_check():
     update = record(with_instance(THREE, 3, lost=True), before=released)
     assert "etcd-2-removal-check" in update.commands
     assert "etcd-3-removal-check" not in update.commands
+
+
+def refusal_to_leave(state, model):
+    plan = checked(observation.leaving_members(stack_plan_of(state, model)), Stage.UNDO_DESTROY)
+    return "".join(map(str, plan.refusals))

@@ -1,20 +1,20 @@
 """What the links between the nodes show, in the status and to a node alone."""
 
-import asyncio
 from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
 
 from etcd_component import render
-from etcd_component.resources import review
+from etcd_component.resources import reporter
+from etcd_component.resources.run import Run
 from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
-from tests.unit.exported import stack_of
+from tests.unit.plans import stack_plan_of
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
 from tests.unit.status.observations import plain_certificates, with_facts, with_status
 
@@ -173,10 +173,8 @@ def test_preview_predicts_no_refusal_of_a_restart_that_is_over(
         observation = with_facts(
             observation, seq, settings=settings, readings=readings(seq, faults)
         )
-    monkeypatch.setattr(review, "display", Mock())
-    update = Mock(configuration=Mock(clusters=[RESTARTED]), _previous=stack_of(previous))
-    observer = Mock(reports=lambda: [analyze(observation)], problem="")
-    asyncio.run(review.UpdateReview._warn_of_drift(update, observer, None))
-    warnings = str(update._warn.call_args_list)
+    monkeypatch.setattr(reporter, "display", display := Mock())
+    reporter.Reporter(Run()).drift(stack_plan_of(previous, RESTARTED), [analyze(observation)])
+    warnings = str(display.warn.call_args_list)
     assert "cannot reach etcd-3 on port 2380" in warnings
     assert ("would refuse" in warnings) is is_refused

@@ -13,7 +13,7 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
 from etcd_component.model import User
-from etcd_component.plan import conflicts, migration, refused_edits, requests
+from etcd_component.plan import conflicts, migration, requests
 from etcd_component.plan.changes import planned_changes
 from etcd_component.preview import gates
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
@@ -33,11 +33,14 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.situation import admitted
 from tests.unit import cert_logins, destroying, operations
+from tests.unit.checking import refused
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.destroying import created, only_nodes_left
-from tests.unit.exported import record_of, stack_of, state_after
+from tests.unit.exported import record_of, state_after
+from tests.unit.external_cas import EXPIRED
 from tests.unit.models import host, setting, shrink
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.preview.predictions import observation, state
 from tests.unit.recording import cluster, recorded
 from tests.unit.stored_by_0_1 import MONITOR, model, previous
@@ -68,19 +71,19 @@ def make_both_edits(cell, _):
     other, edit = cell.row.when[0], EDITS.get(cell.asked)
     start = "adopted" if other is Op.ADOPTION else "created"
     if cell.stage in {Stage.BEGINNING, Stage.SAME_UPDATE} and edit and other in EDITS:
-        yield from conflicts.problems(record_of(healthy()), edit(EDITS[other](operations.CREATED)))
+        yield from conflicts.must_wait(plan_of(healthy(), edit(EDITS[other](operations.CREATED))))
     elif (start, other) in operations.BEGUN and (edit or cell.asked is Op.REVERT):
         begun, points, _ = operations.update(start, other)
         for each in points.values():
-            yield from conflicts.problems(
-                record_of(each), edit(begun) if edit else operations.CREATED
+            yield from conflicts.must_wait(
+                plan_of(each, edit(begun) if edit else operations.CREATED)
             )
 
 
 @SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=Stage.SAME_UPDATE)
 def remove_a_user_and_change_the_password(*_):
-    return conflicts.problems(
-        record_of(state_after(recorded(WITH_USER))), cluster(3, root_password_generation=2)
+    return conflicts.must_wait(
+        plan_of(state_after(recorded(WITH_USER)), cluster(3, root_password_generation=2))
     )
 
 
@@ -94,21 +97,31 @@ def end_logins_and_add_a_ca(*_):
 @SCENES.of([Op.DESTROY], Op.REMOVE_ACCESS, *EDITS)
 def edit_after_half_a_destroy(cell, _):
     edit = EDITS.get(cell.asked, setting(users=()))
-    return conflicts.problems(
-        record_of(destroying.stopped_before(created(WITH_USER), "etcd-3-guard")), edit(WITH_USER)
+    return conflicts.must_wait(
+        plan_of(destroying.stopped_before(created(WITH_USER), "etcd-3-guard"), edit(WITH_USER))
     )
 
 
 @SCENES.of([Op.DESTROY], Op.REVERT, stage=Stage.IRREVERSIBLE)
 def update_without_credentials(*_):
-    return refused_edits.overriding(stack_of(only_nodes_left(created())), [cluster(3)])
+    return refused(only_nodes_left(created()), cluster(3))
+
+
+@SCENES.of([Trouble.EXPIRED_CA], *EDITS, Op.VERSION_CHANGE, Op.ACCESS_CHANGE)
+def edit_with_an_expired_ca(cell, _):
+    expired = cluster(3, **EXPIRED)
+    edits = EDITS | {
+        Op.VERSION_CHANGE: EDITS[Op.PATCH_RELEASE],
+        Op.ACCESS_CHANGE: setting(users=WITH_USER.settings.users),
+    }
+    return refused(state_after(recorded(expired)), edits[cell.asked](expired))
 
 
 @SCENES.of([Op.MIGRATION], Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY)
 def remove_in_the_first_update(cell, fixture):
     edit = {Op.SHRINK: shrink, Op.REMOVE_ACCESS: setting(users=())}.get(cell.asked)
     clusters = [edit(fixture("model"))] if edit else []
-    return migration.refusals(stack_of(fixture("previous")), clusters, MONITOR, whole_stack=True)
+    return migration.early_removal(stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR))
 
 
 @SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)

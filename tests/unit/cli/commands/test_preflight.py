@@ -299,3 +299,15 @@ def test_the_result_that_the_agent_prints_is_shown(stack, monkeypatch, capsys, f
     assert preflight.run("prod") == len(findings)
     assert stack.command("10.0.0.1")[-1] == "--json"
     assert f"etcd-1 (10.0.0.1): {expected}\n" in capsys.readouterr().out
+
+
+def test_a_tainted_node_is_refused_before_any_machine_is_asked(stack: Stack) -> None:
+    recorded = Path(__file__).parents[3] / "released" / "0.2"
+    state = json.loads((recorded / "state.json").read_text())
+    for resource in state["deployment"]["resources"]:
+        resource["taint"] = resource["urn"].endswith("::etcd-1-node")
+    (stack.directory / "state.json").write_text(json.dumps(state))
+    configure(stack, **{"etcd:inventory": (recorded / "inventory.json").read_text()})
+    with pytest.raises(ReportedError, match="`taint` of etcd-1-node: this would uninstall etcd-1"):
+        preflight.run("prod")
+    assert not [*stack.directory.glob("*.command")]

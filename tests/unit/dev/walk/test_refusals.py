@@ -9,9 +9,9 @@ from dev.walk.model import Cluster, initial_variables
 from dev.walk.operations.base import REASONS
 from dev.walk.steps import Step
 from etcd_component import InvalidInventory
-from etcd_component.plan import refused_edits, removals
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import stack_of, state_after
+from tests.unit.checking import refused
+from tests.unit.exported import state_after
 from tests.unit.recording import recorded
 
 ADDRESSES = {node: f"192.0.2.{10 + node}" for node in range(5)}
@@ -60,9 +60,6 @@ def test_the_model_and_the_program_refuse_the_same(read, before, step, reason):
         errors = invalid.errors
     else:
         previous = state_after(recorded(*load(before), before=LastUpdate()))
-        errors = [
-            *removals.refusals(stack_of(previous), after),
-            *refused_edits.of_updates(stack_of(previous), after),
-        ]
+        errors = refused(previous, *after)
     assert plan.refused == reason
     assert re.search(REASONS[reason] if reason else "^$", " ".join(map(str, errors)))

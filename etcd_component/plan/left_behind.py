@@ -3,9 +3,11 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
 
-from etcd_component.model import Cluster
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_rotation, fencing, moves, restore
+from etcd_component.plan import ca_rotation
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
 
@@ -15,15 +17,17 @@ _ADVICE = (
 )
 
 
-def warnings(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """A warning if the cluster has left machines behind, and this update affects their fence."""
-    machines = fencing.left_behind(previous, cluster)
-    if machines and (effects := [*_effects(previous, cluster, machines)]):
-        yield (
-            f"cluster {cluster.name} is restored without {_named(machines)}, and lost machines that"
-            f" return can form A SECOND CLUSTER with the former data. {' '.join(effects)}"
-            f" {_ADVICE}. To forget a machine that is wiped, see `etcd-cluster help fencing`"
+def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn if the cluster has left machines behind, and this update affects their fence."""
+    machines = plan.fencing.left_behind
+    if machines and (effects := [*_effects(plan, machines)]):
+        text = (
+            f"{plan.place} is restored without {_named(machines)}, and lost machines that return"
+            f" can form A SECOND CLUSTER with the former data. {' '.join(effects)}"
         )
+        remedy = by_hand(Action.OTHER, _ADVICE)
+        remedy += ". To forget a machine that is wiped, see `etcd-cluster help fencing`"
+        yield Problem("", text, remedy, is_warning=True, separator=" ")
 
 
 def of_destroy(previous: ClusterRecord) -> Iterator[str]:
@@ -39,41 +43,37 @@ def _named(machines: Sequence[LeftBehind]) -> str:
     return join_words([str(machine) for machine in machines])
 
 
-def _effects(
-    previous: ClusterRecord, cluster: Cluster, machines: Sequence[LeftBehind]
-) -> Iterator[str]:
-    if _changes_peer_port(previous, cluster):
+def _effects(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
+    if _changes_peer_port(plan):
         yield "With another peer port, they CANNOT BE FENCED any more."
-    if ca_rotation.takes_a_step(previous, cluster):
+    if ca_rotation.takes_a_step(plan.previous, plan.cluster):
         yield "Once another CA signs, they CANNOT BE FENCED any more."
-    if changes := [*_of_members(previous, cluster, machines)]:
+    if changes := [*_of_members(plan, machines)]:
         yield (
             f"After {join_words(changes)}, they may not find the restored cluster by themselves:"
             " they can then take writes until one of its members reaches them, and some, such as"
             " those with the agent of release 0.4 or older, are NOT FENCED at all."
         )
-    declared = {instance.name for instance in cluster.instances}
-    if any(each.name in previous.instances.keys() - declared for each in machines):
+    declared = {instance.name for instance in plan.cluster.instances}
+    if any(each.name in plan.previous.instances.keys() - declared for each in machines):
         yield "Removing them from the stack does not stop them, so the stack remembers them."
 
 
-def _changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
-    installed = ((previous.of(each.name).peer_url, each) for each in cluster.present)
+def _changes_peer_port(plan: ClusterPlan) -> bool:
+    installed = ((plan.previous.of(each.name).peer_url, each) for each in plan.cluster.present)
     return any(url and urlsplit(url).port != each.peer_port for url, each in installed)
 
 
-def _of_members(
-    previous: ClusterRecord, cluster: Cluster, machines: Sequence[LeftBehind]
-) -> Iterator[str]:
+def _of_members(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
     """The changes that take away an address at which the lost machines look for their cluster."""
-    if moving := [each.name for each in moves.unfinished(previous, cluster)]:
+    if moving := [each.name for each in plan.moving]:
         yield f"the move of {join_words(moving)}"
-    members, staying = previous.present, {each.name for each in cluster.present}
+    members, staying = plan.previous.present, {each.name for each in plan.cluster.present}
     missed = {each.name for each in machines}
     if removed := [name for name in members if name not in staying | missed]:
         yield f"the removal of {join_words(removed)}"
-    if restore.pending(previous, cluster):
+    if plan.restore:
         if staying.isdisjoint(members):
             yield "a restore on other machines"
-        elif previous.restored:
+        elif plan.previous.restored:
             yield "another restore"

@@ -1,0 +1,18 @@
+"""Preview, update and preflight make these observations before they check an edit."""
+
+from dataclasses import replace
+
+from etcd_component.observe import occupants, restore_file
+from etcd_component.plan import scope
+from etcd_component.plan.types import StackPlan
+
+
+def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
+    """Return the plan with the observations that the checks of `Stage.EDIT` read."""
+    seen = plan.observed
+    if plan.run.can_check_restores:
+        seen = replace(seen, snapshots=restore_file.observed(plan))
+    if may_connect:
+        clusters = plan.configuration.clusters
+        seen = replace(seen, occupants=occupants.observed(scope.concerned(plan), clusters))
+    return replace(plan, observed=seen)

@@ -1,0 +1,163 @@
+"""This is the one list of the checks of an update. Preview, update and preflight all run it.
+
+A check is a pure function from a plan to its `Problem`s. If it needs an answer of the machines, it
+reads `StackPlan.observed`, which `observe` has filled before its stage.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from enum import Enum, auto
+from typing import Final
+
+from etcd_component.plan import (
+    absent,
+    adopted_settings,
+    adoption_refusals,
+    ca_rotation,
+    cert_logins,
+    cipher_suites,
+    conflicts,
+    connections,
+    deletions,
+    erased_members,
+    learners,
+    left_behind,
+    logins,
+    lost_voters,
+    machines,
+    migration,
+    moves,
+    outdated_plan,
+    preferred_leaders,
+    release_faults,
+    removals,
+    replaced_machines,
+    replacements,
+    restore_refusals,
+    retained,
+    revocations,
+    root_password,
+    running_etcd,
+    scope,
+    versions,
+    zones,
+)
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+
+Check = Callable[[StackPlan], Iterable[Problem]]
+
+
+class Stage(Enum):
+    """A review runs the stages in this order, and ends at the first that has a refusal."""
+
+    REPLACEMENT = auto()
+    """Pulumi is told to replace resources, perhaps those of a cluster that is not under review."""
+    PRECONDITION = auto()
+    """These refusals come alone, because those of EDIT would follow with the wrong advice."""
+    EDIT = auto()
+    """The edit is compared with the state, and with `observe.edit`. Most refusals belong here."""
+    MACHINES = auto()
+    """New, moved and replaced machines have answered."""
+    ABSENT = auto()
+    """An urgent update has left out the machines that are down."""
+    UNDO_DESTROY = auto()
+    """The logins of the members that leave after an unfinished destroy were tried."""
+    CONNECTIONS = auto()
+    """SSH ports and uploads were tried."""
+    OBSERVED = auto()
+    """The plan has all that the machines add to it."""
+    PREDICTION = auto()
+    """The nodes would refuse. They may know more than the state, so an update skips this stage."""
+    ADVICE = auto()
+    """The summary was shown. Most warnings belong here."""
+    UNDECLARED = auto()
+    """The program has ended without some clusters. It may yet declare them, so this only warns."""
+    DELETIONS = auto()
+    """All resources are registered, so it is known which ones Pulumi deletes."""
+    LOGINS = auto()
+    """A preview has tried the logins of the steps that will run."""
+
+
+PREFLIGHT: Final = (Stage.REPLACEMENT, Stage.PRECONDITION, Stage.EDIT, Stage.PREDICTION)
+"""`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
+
+
+def _each_cluster(check: Callable[[ClusterPlan], Iterable[Problem]]) -> Check:
+    return lambda stack: (problem for plan in stack.clusters for problem in check(plan))
+
+
+CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
+    Stage.REPLACEMENT: [replacements.unsafe],
+    Stage.PRECONDITION: [
+        _each_cluster(adoption_refusals.ruled_out),
+        erased_members.lost_credentials,
+        _each_cluster(cert_logins.ordinary_ca),
+        cert_logins.shared_ca,
+        _each_cluster(conflicts.must_wait_for_adoption),
+    ],
+    Stage.EDIT: [
+        _each_cluster(conflicts.must_wait),
+        _each_cluster(conflicts.must_wait_for_valid_ca),
+        removals.unsafe,
+        migration.early_removal,
+        _each_cluster(moves.without_certificate),
+        _each_cluster(moves.of_learners),
+        _each_cluster(learners.no_room_to_join),
+        _each_cluster(replaced_machines.upcoming),
+        _each_cluster(adopted_settings.unsupported_edits),
+        _each_cluster(ca_rotation.skipped_steps),
+        _each_cluster(cipher_suites.only_rsa),
+        _each_cluster(release_faults.locks_out_patroni),
+        _each_cluster(root_password.unknown_password),
+        restore_refusals.unsafe,
+        restore_refusals.unusable_snapshot,
+        scope.clash_with_other_calls,
+        cert_logins.ca_of_other_calls,
+    ],
+    Stage.MACHINES: [machines.unusable],
+    Stage.ABSENT: [absent.no_voter_to_spare],
+    Stage.UNDO_DESTROY: [deletions.no_login_to_leave],
+    Stage.CONNECTIONS: [connections.silent_ports, connections.failing_uploads],
+    Stage.OBSERVED: [
+        restore_refusals.done_on_other_nodes,
+        running_etcd.in_the_way,
+        outdated_plan.changed_values,
+    ],
+    Stage.PREDICTION: [
+        _each_cluster(versions.unsupported_change),
+        _each_cluster(lost_voters.no_quorum_to_remove),
+    ],
+    Stage.ADVICE: [
+        _each_cluster(adopted_settings.authentication_is_off),
+        _each_cluster(adopted_settings.expiring_certificates),
+        _each_cluster(cert_logins.only_prepared),
+        _each_cluster(release_faults.known_bugs),
+        _each_cluster(revocations.unknown_generations),
+        _each_cluster(absent.skipped_members),
+        _each_cluster(left_behind.weakened_fence),
+        _each_cluster(preferred_leaders.unreached_members),
+        zones.weak_layout,
+    ],
+    Stage.UNDECLARED: [removals.unsafe],
+    Stage.DELETIONS: [
+        retained.still_in_effect,
+        deletions.outdated_logins,
+        deletions.last_sound_data,
+    ],
+    Stage.LOGINS: [logins.refused],
+}
+
+
+def checked(plan: StackPlan, *stages: Stage) -> StackPlan:
+    """Run the stages until one refuses, and return the plan with its refusals and warnings."""
+    found: list[Problem] = []
+    for stage in stages:
+        found += (problem for check in CHECKS[stage] for problem in check(plan))
+        if not all(each.is_warning for each in found):
+            break
+    return replace(
+        plan,
+        refusals=tuple(each for each in found if not each.is_warning),
+        warnings=tuple(dict.fromkeys(each for each in found if each.is_warning)),
+    )

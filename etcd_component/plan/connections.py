@@ -1,0 +1,80 @@
+"""Pulumi's plugin would hang at a silent SSH port, and would not explain a failed upload."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text, either, join
+from etcd_component.model.resource_names import MONITOR
+from etcd_component.plan.observations import SilentPort, UploadTrial
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+
+_OTHER_LOGIN: Final = Text(
+    "log in as a user who has sudo, your key and a home on a local disk: set {etcd:sshUser}, or"
+    " {ansible_user} on this {host}"
+)
+
+
+def silent_ports(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse an update while an SSH port accepts connections and sends no banner."""
+    for port in plan.observed.silent_ports:
+        yield _warning_in_preview(plan, _of_port(port))
+
+
+def failing_uploads(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse an update that could not upload its files."""
+    for name, trial in plan.observed.uploads.items():
+        for problem in of_upload(trial, f"{name} ({plan.configuration.nodes[name].login.host})"):
+            yield _warning_in_preview(plan, problem)
+
+
+def _warning_in_preview(plan: StackPlan, problem: Problem) -> Problem:
+    if not plan.run.is_preview:
+        return problem
+    remedy = problem.remedy + ". An update is refused until then"
+    return replace(problem, remedy=remedy, is_warning=True)
+
+
+def _of_port(port: SilentPort) -> Problem:
+    address = f"[{port.host}]:{port.port}" if ":" in port.host else f"{port.host}:{port.port}"
+    users = ", ".join("the monitor" if name == MONITOR else name for name in port.users)
+    subject = f"{users} at {address}"
+    if port.is_bastion:
+        subject = f"the bastion {address} of {users}"
+        where = Text("({etcd:sshBastion}, or ProxyJump in ~/.ssh/config)")
+    elif port.users == (MONITOR,):
+        where = Text(
+            "in {etcd_monitor}; if it is gone for good, set `{lost}` there",
+            lost=either("lost: true", "lost=True"),
+        )
+    else:
+        where = Text(
+            "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
+        )
+    return Problem(
+        "",
+        f"{subject} accepts connections but shows no SSH banner within {port.seconds:.0f} seconds:"
+        " the machine hangs, or another program has that port",
+        by_hand(Action.DECIDE, "Restart the machine, or correct its address or port " + where),
+        separator=". ",
+    )
+
+
+def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
+    """Yield each reason why one machine would take no upload."""
+    if trial.home_fault:
+        text = f"no file can be uploaded, because {trial.home_fault}"
+        advice: str = join("; or ", filter(None, (trial.home_cure, _OTHER_LOGIN)))
+        yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+    if trial.greeting is not None:
+        text = (
+            f"the login prints {trial.greeting!r} before SFTP starts, so no file can be uploaded."
+            f" That comes from {trial.greeting_source}"
+        )
+        advice = "delete the command that prints it, or send its output to standard error"
+        yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+    if trial.sftp_fault:
+        remedy = by_hand(Action.OTHER, "Reload sshd only if `sshd -t` passes")
+        yield Problem(place, f"uploads need SFTP, but {trial.sftp_fault}", remedy, separator=". ")

@@ -1,0 +1,34 @@
+"""etcd limits the number of learners in a cluster."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.model.words import join_words
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.members.configuration import max_learners
+
+
+def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse a new member if learners leave no room for it.
+
+    Each joins as a learner first. Those that leave do so only when all others have joined.
+    """
+    previous, cluster = plan.previous, plan.cluster
+    if plan.restore:
+        return
+    members = previous.members
+    promoted = {instance.name for instance in cluster.voters}
+    learners = [name for name in sorted(members - promoted) if previous.of(name).is_learner]
+    joining = [each.name for each in plan.joining if members]
+    allowed = max_learners(previous.etcd_config(cluster.voters))
+    if joining and len(learners) >= allowed:
+        yield Problem(
+            plan.place,
+            f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
+            f" member joins as a learner, and etcd allows {allowed} at a time",
+            by_hand(
+                Action.OTHER,
+                f"promote or remove {join_words(learners)} in an update of its own first",
+            ),
+        )

@@ -1,0 +1,44 @@
+"""A failed SSH login stops a preview, unless that would hold back the cure of a cluster."""
+
+from collections.abc import Iterator
+
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.failures import Kind
+
+_CURES = frozenset(
+    {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
+)
+_CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
+"""These fail in Pulumi's plugin too. Other failures may be those of the system's `ssh` alone."""
+
+
+def refused(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse a login that is certain to end the update, and warn of the other failed ones."""
+    may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
+    essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
+    for name, failed in plan.observed.refused_logins.items():
+        if may_refuse and failed.kind in _CERTAIN and name in essential:
+            text = "its steps would fail, because " + failed.problem
+            yield Problem(name, text, failed.remedy, separator=". Fix: ")
+        else:
+            text = "its steps will fail unless this is fixed: " + failed.problem
+            yield Problem(name, text, failed.remedy, is_warning=True)
+
+
+def is_cure(stack: StackPlan) -> bool:
+    """Tell whether the update cures a cluster, which must not wait for another machine."""
+    for plan in stack.clusters:
+        if _CURES & ({each.operation for each in plan.operations} | plan.previous.under_way):
+            return True
+    return bool(_cured(stack))
+
+
+def _cured(stack: StackPlan) -> set[str]:
+    return {
+        each.name
+        for plan in stack.clusters
+        for each in plan.present
+        if plan.restore or each.repairs or each.rejoins
+    }

@@ -1,0 +1,36 @@
+"""Only a quorum can remove a lost voter."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api import quorum
+from etcd_component.model.words import join_words
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+
+
+def no_quorum_to_remove(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse lost voters that the others cannot remove, because they have no quorum."""
+    if plan.restore:
+        return  # A restored cluster has a quorum again.
+    previous = plan.previous
+    members = previous.members
+    marked = [instance.name for instance in plan.cluster.instances if instance.lost]
+    removed = {name for name in marked if previous.of(name).is_removed_as_lost}
+    voters = [name for name in members - removed if not previous.of(name).is_learner]
+    lost = [name for name in marked if name in voters]
+    remaining = len(voters) - len(lost)
+    if lost and not quorum.may_remove(len(voters), remaining):
+        yield Problem(
+            plan.place,
+            f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
+            f" (quorum {quorum.quorum(len(voters))})",
+            by_hand(
+                Action.DECIDE,
+                Text(
+                    "restart one of them, or correct its address if that has changed; if they are"
+                    " lost for good, restore the data of a survivor ({etcd_restore})"
+                ),
+            ),
+        )

@@ -1,0 +1,114 @@
+"""`observe` records here what it finds on machines and in files, and the checks judge it."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from etcd_component.model import Instance, Login, Node
+from etcd_component.shared.adoption.found import Found
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.ssh.failures import Failure
+from etcd_component.ssh.probe import Answer
+
+Occupants = Mapping[tuple[str, str], str]
+"""A machine was seen to hold this instance of the stack. The key is its cluster and address."""
+CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-here"
+"""The answer of a machine has each of these words that is true of it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Machine:
+    """The machine of an instance, or else of the monitor."""
+
+    name: str
+    node: Node
+    instance: Instance | None
+    is_new: bool
+    """The update installs it from scratch."""
+    is_replaced: bool = False
+    """Pulumi has replaced a resource that its address comes from."""
+    moves: bool = False
+    """Its member had another address."""
+
+    def delay(self, answer: Answer) -> str:
+        """What this machine is to be waited for; empty if for nothing."""
+        may_boot = self.is_replaced or (self.moves and self.node.login.boot_seconds)
+        if not (self.is_new or (may_boot and not answer.mismatch)):
+            return ""
+        is_booting = CLOUD_INIT in answer.output
+        return answer.problem or ("cloud-init has not finished" if is_booting else "")
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotFile:
+    """A restore uploads this local file."""
+
+    path: str
+    name: str
+    exists: bool = True
+    is_readable: bool = True
+    is_encrypted: bool = False
+    damage: str | None = None
+    size: int = 0
+    """The database has so many bytes. It is 0 if that is unknown."""
+
+
+@dataclass(frozen=True, slots=True)
+class SilentPort:
+    """An SSH port has accepted a connection, and sent no banner for so many `seconds`."""
+
+    host: str
+    port: int
+    users: tuple[str, ...]
+    """These instances, or the monitor, are reached through the port."""
+    is_bastion: bool
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class UploadTrial:
+    """A machine was asked whether it can take an upload. All fields are empty if it can."""
+
+    home_fault: str = ""
+    home_cure: str = ""
+    greeting: str | None = None
+    """The login prints this line before SFTP starts."""
+    greeting_source: str = ""
+    sftp_fault: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class OutdatedLogin:
+    """A login in the state fails although its machine is up."""
+
+    login: Login
+    needed_by: tuple[str, ...]
+    """Pulumi deletes these resources or members with the login."""
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Observations:
+    """Each field is empty until it is observed, and stays so in a preview that does not connect."""
+
+    occupants: Occupants = field(default_factory=dict)
+    snapshots: Mapping[str, SnapshotFile] = field(default_factory=dict)
+    """The key is the cluster that restores the file."""
+    machines: Mapping[Machine, Answer] = field(default_factory=dict)
+    beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
+    """A cluster that gets a higher quota without some of its machines lists these members."""
+    silent_ports: Sequence[SilentPort] = ()
+    uploads: Mapping[str, UploadTrial] = field(default_factory=dict)
+    """The key is the name of an instance or of the monitor."""
+    to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
+    """These members still run as before their adoption. The keys are cluster and instance."""
+    not_restored: Collection[str] = ()
+    """The nodes of these instances have answered that they have not done the pending restore."""
+    other_etcd: Collection[str] = ()
+    """A running etcd has the ports or the data directory of these new instances."""
+    outdated_logins: Sequence[OutdatedLogin] = ()
+    damaged_data: Collection[str] = ()
+    """These voters stay while others leave, but could not start again with their data."""
+    sound_data: Collection[str] = ()
+    """These members leave with complete data. They are asked only if all voters are damaged."""
+    refused_logins: Mapping[str, Failure] = field(default_factory=dict)
+    """The machines of these instances, or of the monitor, answer but would run no step."""

@@ -1,0 +1,38 @@
+"""Every check of an update reports its refusals and warnings as a `Problem`."""
+
+from dataclasses import KW_ONLY, dataclass
+from typing import Self
+
+from etcd_component.advice.remedy import NO_REMEDY, Remedy
+from etcd_component.advice.text import join
+from etcd_component.model.errors import ConfigurationError
+from etcd_component.shared.machine.finding import Finding
+
+
+@dataclass(frozen=True, slots=True)
+class Problem:
+    """A check refuses the update or warns of it. All fields are printed, so none holds a secret."""
+
+    place: str
+    """It names a cluster, an instance or an address. It is empty if `text` names the place."""
+    text: str
+    """It says what is wrong, without a full stop."""
+    remedy: Remedy = NO_REMEDY
+    _: KW_ONLY
+    is_warning: bool = False
+    separator: str = "; "
+    """The message has this between the text and the remedy."""
+
+    @classmethod
+    def at(cls, place: str, finding: Finding) -> Self:
+        """Refuse with the finding of a rule that the program shares with the agent."""
+        return cls(place, finding.problem, finding.fix)
+
+    def __str__(self) -> str:
+        """Return the message, which keeps both its vocabularies."""
+        located = join(": ", filter(None, (self.place, self.text)))
+        return join(self.separator, filter(None, (located, self.remedy)))
+
+    def as_error(self) -> ConfigurationError:
+        """Return the public form of a refusal, whose `fix` is the text of the remedy."""
+        return ConfigurationError(self.place, self.text, self.remedy)

@@ -1,0 +1,37 @@
+"""With `retain_on_delete`, Pulumi shows a resource as deleted, but does not run its deletion."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import UP, Action, Manual, Remedy
+from etcd_component.model.words import join_words
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+
+STATE_ONLY = "removed from the state only (retain_on_delete)"
+
+
+def real_removal(subject: str = "it") -> Remedy:
+    """The way to a removal that runs. Pulumi takes the option from the last update."""
+    return Remedy(
+        "To remove {subject} for real, {keep}, run {up} without retain_on_delete, and then remove"
+        " {subject}",
+        subject=subject,
+        keep=Manual(Action.UNDO_EDIT, f"keep {subject} in the program"),
+        up=UP,
+    )
+
+
+def still_in_effect(stack: StackPlan) -> Iterator[Problem]:
+    """Warn if users, roles or services stay although the update no longer has their steps."""
+    for plan in stack.clusters:
+        declared = {each.name for each in plan.present}
+        gone = tuple(f"{name}-" for name in plan.previous.instances.keys() - declared)
+        names = [
+            name
+            for name in stack.previous.retained.get(plan.cluster.name, ())
+            if name not in stack.run.commands and not name.startswith(gone)
+        ]
+        if names:
+            are, stay, them = ("are", "STAY", "them") if names[1:] else ("is", "STAYS", "it")
+            text = f"{join_words(names)} {are} {STATE_ONLY}, and {stay} IN EFFECT"
+            yield Problem(plan.place, text, real_removal(them), is_warning=True, separator=". ")

@@ -1,0 +1,31 @@
+"""Some checks depend on how Pulumi was called, and on the rest of the program."""
+
+from dataclasses import dataclass, field
+
+from etcd_component.model import Cluster
+from etcd_component.state.saved_plan import SavedPlan
+
+
+@dataclass(frozen=True, slots=True)
+class RunContext:
+    """The defaults describe a plain `pulumi up` of a stack that has only one configuration."""
+
+    is_preview: bool = False
+    replaced: tuple[str, ...] = ()
+    """`--replace` names these URNs or patterns."""
+    saved_plan: SavedPlan | None = None
+    """An update of all resources must follow this plan of `--plan`."""
+    needs_all_steps: bool = True
+    """The update runs all its steps, and ends at the first one that fails."""
+    whole_stack: bool = True
+    """The program has no cluster and no monitor outside this configuration."""
+    declared: tuple[Cluster, ...] = field(default=(), repr=False)
+    """The program has loaded these clusters so far, also in other configurations."""
+    undeclared: frozenset[str] = frozenset()
+    """The state has these clusters, and the program has not declared them so far."""
+    commands: frozenset[str] = frozenset()
+    """The program has registered these remote Commands so far."""
+    has_prerequisites: bool = False
+    """A component waits for other resources, which may set up its logins."""
+    can_check_restores: bool = True
+    """It is false under mocks that have neither the snapshot nor the state of a restore."""

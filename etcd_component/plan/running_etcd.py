@@ -1,0 +1,28 @@
+"""A new cluster cannot share its ports or its data directory with an etcd that already runs."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Command, Remedy
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+
+
+def in_the_way(stack: StackPlan) -> Iterator[Problem]:
+    """Warn of such an etcd, and point to its adoption."""
+    for plan in stack.clusters:
+        present = plan.cluster.present
+        occupied = [each.node.address for each in present if each.name in stack.observed.other_etcd]
+        if not occupied:
+            continue
+        text = (
+            f"etcd already runs on {', '.join(occupied)}, with ports or data that a new cluster"
+            " cannot share"
+        )
+        hosts = " ".join(each.node.login.host for each in present)
+        remedy = Remedy(
+            "Leave it running, and run {inspect}, which changes nothing. It prints the {inventory}"
+            " to use: with {etcd_adopt} if that cluster can be adopted, else of a new cluster"
+            " beside it (see `etcd-cluster help move-patroni`)",
+            inspect=Command(f"etcd-cluster inspect {hosts}"),
+        )
+        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")

@@ -1,0 +1,34 @@
+"""A program may declare its clusters in several calls, and each is reviewed on its own."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.inventory.checks import cross_checks
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+from etcd_component.state.records.stack import StackRecord
+
+
+def concerned(plan: StackPlan) -> StackRecord:
+    """Return the last update without the clusters that another call may declare.
+
+    No other call can declare a cluster whose port or data directory this configuration takes.
+    """
+    if plan.run.whole_stack:
+        return plan.previous
+    clusters = plan.configuration.clusters
+    own = [instance for cluster in clusters for instance in cluster.instances]
+    directories = {(each.node.address, each.data_dir) for each in own}
+    displaced = {
+        record.name
+        for record in map(plan.previous.cluster, plan.run.undeclared)
+        if {*record.peer_urls.values()} & {each.peer_url for each in own}
+        or directories & {(each.address, each.data_dir) for each in record.instances.values()}
+    }
+    return plan.previous.only(displaced | {each.name for each in clusters})
+
+
+def clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse a name, port or directory that a cluster of another call already has."""
+    for error in cross_checks.between_loads(plan.configuration.clusters, plan.run.declared):
+        yield Problem(error.location, error.problem, by_hand(Action.OTHER, error.fix))

@@ -1,0 +1,47 @@
+"""etcd supports only some changes of its minor version."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.text import Text
+from etcd_component.model.words import join_words
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.members import version as decide
+from etcd_component.shared.observation.member import ObservedMember
+
+
+def unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse a change that the agent's rule would refuse, given the versions in the state."""
+    if plan.restore:
+        return  # All members of a restored cluster start with the declared version.
+    desired = plan.cluster.settings.version
+    running = {
+        instance: version
+        for instance in plan.cluster.present
+        if (version := plan.previous.version_of(instance))
+    }
+    changing = [each for each in running if decide.is_change(running[each], desired)]
+    members = (
+        ObservedMember(each.name, is_voter=not each.learner, version=version)
+        for each, version in running.items()
+    )
+    survey = decide.Survey(tuple(members))
+    changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
+    # One reason is enough: the update stops at the first member that refuses.
+    if objection := next(filter(None, map(_objection, changes)), None):
+        versions = join_words(sorted({running[each] for each in changing}))
+        yield Problem(
+            plan.place,
+            Text(
+                "cannot change etcd {versions} to {desired}: {problem}",
+                versions=versions,
+                desired=desired,
+                problem=objection.problem,
+            ),
+            objection.fix,
+        )
+
+
+def _objection(change: decide.Change) -> Finding | None:
+    return decide.skip_objection(change.begin, change.desired) or decide.objection(change)

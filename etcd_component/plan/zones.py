@@ -1,0 +1,104 @@
+"""Some layouts of zones cost the quorum when one zone is lost, or have no effect."""
+
+from collections.abc import Iterable, Iterator
+from itertools import combinations, product
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.inventory.arguments.assumptions import has_placeholder
+from etcd_component.model import Cluster
+from etcd_component.model.suggestions import hint
+from etcd_component.model.words import join_words
+from etcd_component.model.zones import Zones
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+
+_ENOUGH_ZONES = 3
+
+
+def weak_layout(stack: StackPlan) -> Iterator[Problem]:
+    """Warn of the weaknesses of the layout that the update leaves.
+
+    None of them is a refusal: the repair after the loss of a zone passes through such layouts.
+    """
+    for plan in stack.clusters:
+        if not (zones := Zones.of(plan.cluster)):
+            continue
+        found = [*_of_quorum(plan, zones), *_of_names(plan, zones, stack.run.declared)]
+        if not has_placeholder(str(zones)):
+            found += _of_leader(plan, zones)
+        yield from (each for each in found if not has_placeholder(each.text + each.remedy))
+
+
+def _warning(plan: ClusterPlan, text: str, advice: str, separator: str = "; ") -> Problem:
+    remedy = by_hand(Action.OTHER, advice)
+    return Problem(plan.place, text, remedy, is_warning=True, separator=separator)
+
+
+def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+    cluster = plan.cluster
+    voters = [each.name for each in cluster.voters]
+    staying = {each.name for each in cluster.present}
+    gone = [name for name in plan.previous.present if name not in staying]
+    when = f"after the removal of {join_words(gone)}, " if gone else ""
+    if len(zones.names(voters)) < _ENOUGH_ZONES:
+        fix = "Spread the voters over at least three zones"
+    else:
+        fix = f"Keep at most {cluster.fault_tolerance} of them in any zone"
+    for zone in zones.names(voters):
+        if (left := len(zones.outside(zone, voters))) < cluster.quorum:
+            text = (
+                f"{when}the loss of zone {zone} ({', '.join(zones.within(zone, voters))}) would"
+                f" cost the quorum: it leaves {left} of {len(voters)} voters, and writes need"
+                f" {cluster.quorum}"
+            )
+            yield _warning(plan, text, fix, ". ")
+    if zones.by_instance and (unplaced := zones.within(None, voters)):
+        text = Text(
+            "{etcd_zone} is missing for {names}, so the loss of a zone may cost more voters than"
+            " previews, the status and alerts assume",
+            names=join_words(unplaced),
+        )
+        yield _warning(plan, text, Text("Set it on all {hosts}"), ". ")
+
+
+def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Iterator[Problem]:
+    for first, second in combinations(zones.names(zones.by_instance), 2):
+        if first.lower() == second.lower():
+            yield _warning(
+                plan,
+                f"{first} and {second} count as two zones",
+                "if they are one, spell them alike",
+            )
+    neighbours = [
+        each for other in others if other.name != plan.cluster.name for each in other.present
+    ]
+    for own, other in product(plan.cluster.present, neighbours):
+        # Machines of two private networks may have the same address.
+        is_same_network = own.node.login.bastion == other.node.login.bastion
+        differ = own.zone and other.zone and own.zone != other.zone
+        if differ and is_same_network and own.node.machine_keys == other.node.machine_keys:
+            text = Text(
+                "{own} is in zone {zone}, but {other} on the same machine is in zone {other_zone}",
+                own=own.name,
+                zone=own.zone,
+                other=other.name,
+                other_zone=other.zone,
+            )
+            yield _warning(plan, text, Text("give both the same {etcd_zone}"))
+
+
+def _of_leader(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+    voters = [each.name for each in plan.cluster.voters]
+    if not zones.leader or zones.preferred(voters):
+        return
+    known = zones.names(voters)
+    fix = f"add a voter there, or choose one of {', '.join(known)}"
+    if not known:
+        fix = Text("set {etcd_zone} on the {hosts}")
+    elif zones.leader not in zones.by_instance.values():
+        fix = hint(zones.leader, known, fix)
+    text = Text(
+        "{etcd_leader_zone} has no effect, because no voter is in zone {zone}", zone=zones.leader
+    )
+    yield _warning(plan, text, fix)

@@ -1,0 +1,147 @@
+"""Every check is on the one list, and a review runs every stage of it."""
+
+import ast
+from dataclasses import replace
+
+import pytest
+
+from etcd_component import InvalidInventory, Review
+from etcd_component.advice.remedy import Edit, Remedy, steps
+from etcd_component.advice.text import in_argument_terms
+from etcd_component.inventory import Configuration
+from etcd_component.plan.checks import CHECKS, PREFLIGHT, Stage, checked
+from etcd_component.plan.problem import Problem
+from tests.unit.plans import stack_plan_of
+from tests.unit.recording import cluster
+from tests.unit.source_code import called, sources
+
+PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{checked.__module__}.CHECKS"
+NOT_LISTED = {
+    "root_password.unchanged": "compares generated passwords, which only a resource's output has"
+}
+MAY_RAISE = {
+    "reporter.Reporter": "shows the refusals of the list",
+    "preflight._review": "shows the refusals of the list",
+    "machines._ask": "cannot observe without OpenSSH's client",
+    "adoption._first": "cannot complete the cluster from its running members",
+    "adoption._refuse": "cannot complete the cluster from its running members",
+    "restore_source.locate": "cannot complete the restore without its backup",
+}
+LOST = Edit("etcd_lost", True)
+REFUSAL = Problem("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
+WARNING = replace(REFUSAL, is_warning=True)
+
+
+def definitions(trees):
+    """Return each function, class and constant by its full name, with the names of its module."""
+    found = {}
+    for path, tree in trees.items():
+        module = f"etcd_component/{path[:-3]}".removesuffix("/__init__").replace("/", ".")
+        names = {
+            each.asname or each.name: f"{node.module}.{each.name}"
+            for node in ast.walk(tree)
+            if isinstance(node, ast.ImportFrom)
+            for each in node.names
+        }
+        for node in tree.body:
+            target = getattr(node, "targets", [getattr(node, "target", None)])[0]
+            if name := getattr(node, "name", None) or getattr(target, "id", None):
+                names[name] = f"{module}.{name}"
+                found[names[name]] = node, names
+    return found
+
+
+def references(node, names):
+    """Yield the full names that the code refers to."""
+    for each in ast.walk(node):
+        match each:
+            case ast.Attribute(ast.Name(name), attribute) if name in names:
+                yield f"{names[name]}.{attribute}"
+            case ast.Name(name) if name in names:
+                yield names[name]
+
+
+def short(name):
+    return ".".join(name.split(".")[-2:])
+
+
+def unlisted(trees):
+    """Return all that makes or returns a `Problem`, and that the list does not lead to."""
+    defined, reached, queue = definitions(trees), set(), [LIST]
+    while queue:
+        if (name := queue.pop()) in defined and name not in reached:
+            reached.add(name)
+            queue += references(*defined[name])
+    return {
+        short(name)
+        for name, (node, names) in defined.items()
+        if name not in reached
+        for each in ast.walk(node)
+        if (part := getattr(each, "func", None) or getattr(each, "returns", None))
+        if PROBLEM in references(part, names)
+    }
+
+
+def test_every_check_is_listed():
+    assert unlisted(sources()) == {*NOT_LISTED}, "add it to CHECKS in plan/checks.py"
+
+
+@pytest.mark.parametrize("folder", ["plan", "plan/new/subject", "observe"])
+@pytest.mark.parametrize(
+    "code",
+    [
+        "def _any(plan): yield Problem('', '')",
+        "def _any(plan): return [Problem.at('', found)]",
+        "def _any(plan) -> Iterator[Problem]: yield from other(plan)",
+        "class _any:\n def __call__(self, plan): yield Problem('', '')",
+        "_any = lambda plan: [Problem('', '')]",
+    ],
+)
+def test_a_check_is_missed_until_it_has_an_entry(folder, code):
+    def with_entries(entries):
+        head = f"from etcd_component.{folder.replace('/', '.')} import own"
+        return {
+            f"{folder}/own.py": ast.parse(f"from {Problem.__module__} import Problem\n{code}"),
+            "plan/checks.py": ast.parse(f"{head}\nCHECKS = [{entries}]"),
+        }
+
+    assert unlisted(with_entries("")) == {"own._any"}
+    assert unlisted(with_entries("own._any")) == set()
+
+
+def test_no_other_code_refuses_an_update_with_a_configuration_error():
+    folders = ("plan/", "observe/", "preview/", "resources/", "cli/", "status/")
+    trees = {path: tree for path, tree in sources().items() if path.startswith(folders)}
+    found = {
+        short(name)
+        for name, (node, _) in definitions(trees).items()
+        if name != PROBLEM
+        if {"InvalidInventory", "ConfigurationError"} & {*map(called, ast.walk(node))}
+    }
+    assert found == {*MAY_RAISE}, "yield a Problem from a listed check instead"
+
+
+def test_a_review_names_every_stage():
+    review = sources()[Review.__module__.partition(".")[2].replace(".", "/") + ".py"]
+    assert [*CHECKS] == [*Stage]
+    assert {*references(review, {"Stage": "Stage"})} >= {*map(str, Stage)}
+
+
+def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
+    monkeypatch.setitem(CHECKS, Stage.PRECONDITION, [lambda _: [WARNING]])
+    monkeypatch.setitem(CHECKS, Stage.EDIT, [lambda _: [REFUSAL]])
+    monkeypatch.setitem(CHECKS, Stage.PREDICTION, [lambda _: pytest.fail("it ran")])
+    plan = checked(stack_plan_of(None, cluster(1)), *PREFLIGHT)
+    assert (plan.refusals, plan.warnings) == ((REFUSAL,), (WARNING,))
+
+
+@pytest.mark.parametrize("is_preview", [True, False])
+def test_an_entry_refuses_with_its_remedy_as_the_fix(monkeypatch, is_preview):
+    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
+    monkeypatch.setitem(CHECKS, Stage.EDIT, [lambda _: [REFUSAL]])
+    with pytest.raises(InvalidInventory) as raised:
+        Review(Configuration((cluster(1),), ()))
+    (error,) = raised.value.errors
+    assert (error.fix, steps(error.fix)) == ("set etcd_lost: true", (LOST,))
+    assert str(error) == str(REFUSAL) == "etcd-1: it is gone; set etcd_lost: true"
+    assert in_argument_terms(str(REFUSAL)).endswith("set `lost=True`")
