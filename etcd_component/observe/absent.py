@@ -12,8 +12,8 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 _LOOK_SECONDS = 60
 _NO_PASSWORD = b'{"name": "root"}\n'

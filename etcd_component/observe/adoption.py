@@ -15,8 +15,8 @@ from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismat
 from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status import uninstalled
-from etcd_component.status.inspection import Inspection, inspect
+from etcd_component.status.discovery import uninstalled
+from etcd_component.status.discovery.inspection import Inspection, inspect
 
 _MEMBER_IS_DOWN = Finding(
     NOTHING_RUNS.problem,

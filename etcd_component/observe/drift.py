@@ -15,9 +15,9 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status import desired, members, nodes, relay
 from etcd_component.status.analysis import analyze
-from etcd_component.status.desired import DesiredCluster
+from etcd_component.status.collect import desired, members, nodes, relay
+from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members
 

@@ -4,7 +4,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 
 def observed(previous: StackRecord) -> dict[str, bool]:

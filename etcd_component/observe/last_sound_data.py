@@ -10,7 +10,7 @@ from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import Login
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 
 def observed(stack: StackPlan) -> StackPlan:

@@ -13,7 +13,7 @@ from typing import Final
 from etcd_component.ssh import Login, client, failures, offer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 SECONDS = 9
 """Limit of one attempt."""

@@ -11,7 +11,7 @@ from etcd_component.plan.observations import Occupants
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 
 def observed(previous: StackRecord, clusters: Sequence[Cluster]) -> Occupants:

@@ -14,7 +14,7 @@ from etcd_component.shared.members.lifecycle import JOINED
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 
 def with_progress(plan: ClusterPlan, directory: Path) -> tuple[Cluster, Collection[str]]:

@@ -12,8 +12,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.values.sizes import MIB
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 _SECONDS = 30
 _LARGEST = 64 * MIB

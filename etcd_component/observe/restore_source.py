@@ -26,8 +26,8 @@ from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.machine import MachineRecord
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect.facts import document_in
 
 _SECONDS: Final = 15
 _DIAL_SECONDS: Final = 2

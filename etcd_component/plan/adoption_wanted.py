@@ -44,7 +44,7 @@ def wanted(cluster: Cluster, instance: Instance) -> Wanted:
 
 
 def passwords(cluster: Cluster) -> dict[str, str]:
-    """The given passwords of its users, for `status.inspection.inspect`."""
+    """The given passwords of its users, for `inspection.inspect`."""
     return {user.name: user.password for user in _users(cluster) if user.password is not None}
 
 

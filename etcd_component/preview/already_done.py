@@ -13,8 +13,8 @@ from etcd_component.plan.changes import PlannedChanges, member_files, planned_ch
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status.findings.unrecorded_members import OTHER_MEMBER
 from etcd_component.status.results import Report
-from etcd_component.status.unrecorded_members import OTHER_MEMBER
 
 
 def remark(previous: ClusterRecord, cluster: Cluster, report: Report) -> str:

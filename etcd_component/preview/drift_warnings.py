@@ -8,8 +8,8 @@ from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.findings.no_answer import NOT_INSPECTED
 from etcd_component.status.results import Finding, Report
-from etcd_component.status.silence import NOT_INSPECTED
 
 _MAX_FINDINGS = 12
 

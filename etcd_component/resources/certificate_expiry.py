@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pulumi
 
 from etcd_component.resources import display
-from etcd_component.status.member_findings import EXPIRY_DAYS
+from etcd_component.status.findings.members import EXPIRY_DAYS
 
 _SOON = timedelta(days=EXPIRY_DAYS)
 

@@ -20,7 +20,7 @@ from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 _SECONDS = 90
 """More than the time limit of `place-leader`."""

@@ -20,7 +20,7 @@ from etcd_component.resources import display, run, sdk, steering
 from etcd_component.resources.run import Run
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.journal import Follower
+from etcd_component.status.collect.journal import Follower
 
 
 def show(current: Run, step: str, stdout: str) -> None:

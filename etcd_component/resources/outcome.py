@@ -9,7 +9,7 @@ from pulumi_command import remote
 from etcd_component.advice.text import render
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display
-from etcd_component.status.outcome import done
+from etcd_component.status.output.update_summary import done
 
 
 def report(

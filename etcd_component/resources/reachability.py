@@ -25,7 +25,7 @@ from etcd_component.resources import display, sdk
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status import relay
+from etcd_component.status.collect import relay
 
 _SECONDS = 1.0
 """Timeout of a connection."""

@@ -15,8 +15,8 @@ from etcd_component.resources import display, ordering, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 _SECONDS = 120
 

@@ -9,15 +9,15 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh.failures import Failure
-from etcd_component.status.backups import newest_backups
-from etcd_component.status.cause_findings import diagnosed
-from etcd_component.status.desired import DesiredMember
-from etcd_component.status.links import unreliable_voters
-from etcd_component.status.pipeline import findings_of
+from etcd_component.status.collect.desired import DesiredMember
+from etcd_component.status.findings.backups import newest_backups
+from etcd_component.status.findings.causes import diagnosed
+from etcd_component.status.findings.links import unreliable_voters
+from etcd_component.status.findings.sides import sides_of
+from etcd_component.status.findings.unrecorded_members import successor
 from etcd_component.status.results import ClusterView, Observation, Report, Row
-from etcd_component.status.sides import sides_of
-from etcd_component.status.situation import situation_of
-from etcd_component.status.unrecorded_members import successor
+from etcd_component.status.triage.pipeline import findings_of
+from etcd_component.status.triage.situation import situation_of
 
 
 def analyze(observation: Observation) -> Report:

@@ -16,8 +16,8 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.ssh.failures import Failure
-from etcd_component.status.desired import DesiredCluster, DesiredMember
-from etcd_component.status.members import ClusterStatus
+from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
+from etcd_component.status.collect.members import ClusterStatus
 
 
 class ExitStatus(IntEnum):

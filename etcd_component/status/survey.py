@@ -20,10 +20,10 @@ from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
-from etcd_component.status import desired, members, nodes, relay
 from etcd_component.status.analysis import analyze
-from etcd_component.status.desired import DesiredCluster
-from etcd_component.status.members import ClusterStatus, Dial
+from etcd_component.status.collect import desired, members, nodes, relay
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.collect.members import ClusterStatus, Dial
 from etcd_component.status.results import Observation, Report
 
 _MAX_PARALLEL = 16

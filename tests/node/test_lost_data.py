@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 from tests.node.conftest import Cluster
 from tests.node.members import (
     Done,

@@ -4,7 +4,7 @@ import pytest
 
 from dev.nodes import network_faults as faults
 from etcd_component.shared.diagnosis import network
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 from tests.node.members import credentials, eventually, in_parallel
 
 pytestmark = pytest.mark.feature("status")

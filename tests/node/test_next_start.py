@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 from tests.node.members import PASSWORD, credentials, eventually, in_parallel
 
 pytestmark = pytest.mark.feature("lost-members", "settings")

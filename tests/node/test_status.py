@@ -11,8 +11,8 @@ from etcd_component import render
 from etcd_component.etcd_api.connection import dial
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.facts import parse
-from etcd_component.status.members import query_cluster, query_member
+from etcd_component.status.collect.facts import parse
+from etcd_component.status.collect.members import query_cluster, query_member
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, eventually, in_parallel
 

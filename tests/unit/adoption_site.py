@@ -15,7 +15,7 @@ from etcd_component.resources import review as reviewing
 from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Port
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.status.inspection import Inspection
+from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.exported import export
 from tests.unit.recording import record, run_after
 

@@ -6,7 +6,7 @@ from etcd_component.model import Node
 from etcd_component.model.login import Login
 from etcd_component.shared.adoption import patroni
 from etcd_component.shared.adoption.contents import Contents, Store
-from etcd_component.status.contents import Machine
+from etcd_component.status.discovery.patroni_scopes import Machine
 
 MAIN = "/service/main/"
 

@@ -26,8 +26,8 @@ from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Ad
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import Finding, Remark
 from etcd_component.status.analysis import analyze
-from etcd_component.status.facts import parse
-from etcd_component.status.formats import as_text
+from etcd_component.status.collect.facts import parse
+from etcd_component.status.output.formats import as_text
 from tests.dependents import patroni
 from tests.unit.adoption_site import site
 from tests.unit.agent.adopting import join, switched

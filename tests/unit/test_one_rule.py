@@ -13,7 +13,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.shared.backups import backup
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members import gate
-from etcd_component.status import member_findings
+from etcd_component.status.findings import members
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -45,7 +45,7 @@ def test_program_and_node_compute_the_same_fingerprint(machine):
 def test_alerts_have_the_limits_of_the_status():
     rules = bundle.rules("alerting")
     assert f"raft_lag > {gate.LAG})" in rules
-    assert f"certificate_days_left < {member_findings.EXPIRY_DAYS} " in rules
+    assert f"certificate_days_left < {members.EXPIRY_DAYS} " in rules
     for metric, is_late in (("interval", backup.is_overdue), ("verify", backup.is_unverified)):
         factor, grace = re.search(rf"(\d+) \* .*backup_{metric}.* \+ (\d+)", rules).groups()
         limit = int(factor) * 600 + int(grace)

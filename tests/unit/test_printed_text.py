@@ -20,7 +20,7 @@ from etcd_component.shared.io.printable import printable, printable_message
 from etcd_component.shared.protocol.result import Result
 from etcd_component.ssh import Login
 from etcd_component.state import results
-from etcd_component.status.nodes import failure_reason
+from etcd_component.status.collect.nodes import failure_reason
 from tests.unit.hostile_text import ESCAPED, HOSTILE, IMITATIONS
 
 PACKAGE = Path(__file__).parents[2] / "etcd_component"
@@ -182,7 +182,7 @@ def test_there_is_no_second_filter(having):
     by_code = r"\[\^ -~|\\x00-|\\x1[bf]|\\033|\\x7f|unicodedata\.category"
     assert having(f"{by_character}|{by_code}") == {
         "shared/io/printable.py",
-        "status/formats.py",  # Our own colours.
+        "status/output/formats.py",  # Our own colours.
         "inventory/values/__init__.py",  # Quotes the user's input as it is written in YAML.
     }
 

@@ -1,7 +1,7 @@
 """The state of this machine as one line of JSON, for `etcd-cluster status`.
 
 The agent does not know what the stack declares, so the document contains the files themselves, none
-of which are secret. It is read by `etcd_component/status/facts.py`.
+of which are secret. It is read by `etcd_component/status/collect/facts.py`.
 """
 
 from __future__ import annotations

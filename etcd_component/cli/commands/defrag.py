@@ -27,9 +27,9 @@ from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.values.sizes import described_size
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
-from etcd_component.status import desired, nodes
-from etcd_component.status.desired import DesiredCluster, DesiredMember
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import desired, nodes
+from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
+from etcd_component.status.collect.facts import document_in
 
 _LOOK_SECONDS, _WORK_SECONDS = 60, 3 * 3600
 _WATCHERS = (

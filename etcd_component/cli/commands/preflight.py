@@ -28,8 +28,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import DEFAULT_USER, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 SECONDS = 130
 """Limit for a node; a slow disk takes 20 of them, and slow package repositories 40."""

@@ -9,9 +9,9 @@ from dataclasses import replace
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.project import selected_stack
 from etcd_component.model.errors import ReportedError
-from etcd_component.status.fix import steps_of
-from etcd_component.status.formats import as_json, as_text
+from etcd_component.status.output.formats import as_json, as_text
 from etcd_component.status.survey import status
+from etcd_component.status.triage.fix import steps_of
 
 _MAX_WIDTH = 118
 

@@ -5,7 +5,7 @@ import pytest
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.ssh import Login, client, probe
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.ssh_server import Server
 
 PHRASE = "open 'sesame' $HOME"

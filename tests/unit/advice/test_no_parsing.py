@@ -31,15 +31,15 @@ NO_MESSAGES = {
     "shared/restore/protobuf.py:decode": "bytes",
     "ssh/failures.py:of_login": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
-    "status/nodes.py:_last_words": "the shell's error",
-    "status/unit_down.py:_unit_down": "etcd's error",
+    "status/collect/nodes.py:_last_words": "the shell's error",
+    "status/findings/units.py:_unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""
 ANY_WORDING = {
     "agent/defrag/waiting.py:_repeat": "does not print the same line twice",
     "agent/etcd/membership.py:change": "does not print the same line twice",
     "preview/changes/certificates.py:certificates": "does not print the same reason twice",
-    "status/situation.py:admitted": "does not print the same remedy twice",
+    "status/triage/situation.py:admitted": "does not print the same remedy twice",
     "model/errors.py:_without_secret": "hides a secret that the user has mistyped into a name",
     "model/errors.py:warn": "hides a secret that the user has mistyped into a name",
 }

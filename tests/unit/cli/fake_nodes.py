@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.shared.protocol.space import encode_member
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit.observed import answering
 
 

@@ -9,7 +9,7 @@ from etcd_component.plan.checks import Stage, checked
 from etcd_component.shared.members.next_start import DATA, MACHINE, Obstacle
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit.cli.stacks import state_of
 from tests.unit.exported import stack_of
 from tests.unit.plans import stack_plan_of

@@ -12,7 +12,7 @@ from etcd_component.plan.removals import unsafe
 from etcd_component.preview.removals import replaced
 from etcd_component.resources import display, review, run, sdk
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit.checking import having_seen
 from tests.unit.exported import stack_of
 from tests.unit.models import THREE, etcd

@@ -16,7 +16,7 @@ from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit.exported import state_after
 from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, record, recorded

@@ -6,7 +6,7 @@ from etcd_component.observe import running_etcd
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.resources import observation
 from etcd_component.state import last_update
-from etcd_component.status.inspection import Inspection
+from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.checking import in_run
 from tests.unit.plans import stack_plan_of
 from tests.unit.running import declared, found

@@ -15,9 +15,9 @@ from etcd_component.plan.checks import Stage
 from etcd_component.shared.adoption.found import OURS, Access, Installed
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status import desired
 from etcd_component.status.analysis import analyze
-from etcd_component.status.members import ClusterStatus
+from etcd_component.status.collect import desired
+from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
 from tests.unit.checking import refused
 from tests.unit.cli.inspections import on

@@ -9,8 +9,8 @@ import pytest
 
 from etcd_component.plan.changes import planned_changes
 from etcd_component.preview.gates import refusals
-from etcd_component.status import desired
 from etcd_component.status.analysis import analyze
+from etcd_component.status.collect import desired
 from etcd_component.status.results import Observation
 from tests.unit.exported import record_of, state_after
 from tests.unit.recording import cluster, recorded

@@ -15,10 +15,11 @@ from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import parse
-from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
-from etcd_component.status.members import ClusterStatus
-from etcd_component.status.outcome import done
+from etcd_component.status.collect import desired
+from etcd_component.status.collect.members import ClusterStatus
+from etcd_component.status.output import formats
+from etcd_component.status.output.update_summary import done
 from etcd_component.status.results import Observation
 from etcd_component.testing import EtcdMocks
 from tests.unit.adoption_site import (

@@ -20,10 +20,10 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.decoding.stack import from_export
-from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
-from etcd_component.status.file_findings import UNIT
-from etcd_component.status.members import ClusterStatus
+from etcd_component.status.collect import desired, members, nodes
+from etcd_component.status.collect.members import ClusterStatus
+from etcd_component.status.findings.files import UNIT
 from etcd_component.status.results import Finding, Observation
 from tests.unit.exported import record_of, state_after
 from tests.unit.preview.predictions import observation, state

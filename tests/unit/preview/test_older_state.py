@@ -19,8 +19,8 @@ from etcd_component.resources.reporter import Reporter, _up_to_date
 from etcd_component.resources.run import Run
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
-from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
+from etcd_component.status.collect import desired, nodes
 from tests.unit import half_done
 from tests.unit.checking import having_seen
 from tests.unit.exported import record_of, state_after

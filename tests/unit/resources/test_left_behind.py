@@ -13,7 +13,7 @@ from etcd_component.preview import removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.left_behind import UNRECORDED
-from etcd_component.status import desired
+from etcd_component.status.collect import desired
 from tests.unit import destroying
 from tests.unit.exported import export, record_of, stack_of, state_after
 from tests.unit.models import with_instance

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 import pytest
 
 from etcd_component.resources import reachability
-from etcd_component.status import relay
+from etcd_component.status.collect import relay
 from tests.unit.exported import record_of, state_after
 from tests.unit.models import with_all
 from tests.unit.recording import cluster, recorded

@@ -10,7 +10,7 @@ from etcd_component.observe.restore_scopes import with_scopes
 from etcd_component.preview.changes.restore import changes
 from etcd_component.resources.restore_readings import transfer
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit import databases
 from tests.unit.exported import record_of, state_after
 from tests.unit.plans import plan_of

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.observe import logins
 from etcd_component.resources import lost_connections
 from etcd_component.ssh import client
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 from tests.unit.local_shell import NODE, with_start_file
 from tests.unit.recording import cluster, record
 

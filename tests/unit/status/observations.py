@@ -19,9 +19,9 @@ from etcd_component.remote_agent import mock_run
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Situation
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status import desired
-from etcd_component.status.desired import DesiredCluster, DesiredMember
-from etcd_component.status.members import ClusterStatus
+from etcd_component.status.collect import desired
+from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
+from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
 from tests.unit.observed import answering
 from tests.unit.recording import SECRET, Registered, cluster, recorded

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
+from etcd_component.status.output import formats
 from etcd_component.status.results import Finding, Observation
 
 REPAIR = ["10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"]

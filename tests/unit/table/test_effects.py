@@ -28,10 +28,10 @@ from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.row import Stage
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
-from etcd_component.status import nodes
 from etcd_component.status.analysis import analyze
+from etcd_component.status.collect import nodes
 from etcd_component.status.results import ClusterView, Finding
-from etcd_component.status.situation import admitted
+from etcd_component.status.triage.situation import admitted
 from tests.unit import cert_logins, destroying, operations
 from tests.unit.checking import refused
 from tests.unit.cli.fake_nodes import fake

@@ -13,8 +13,9 @@ from etcd_component.cli.stack import Stack
 from etcd_component.model import Node
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.adoption.contents import Query
-from etcd_component.status import contents, desired
-from etcd_component.status.desired import DesiredCluster
+from etcd_component.status.collect import desired
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.discovery import patroni_scopes
 
 _PAUSE_SECONDS = 5
 
@@ -48,8 +49,8 @@ def run(  # noqa: PLR0913 - one for each flag
     deadline, shown = time.monotonic() + wait, ""
     while True:
         # The old etcd comes last, so that a member which has returned to it is noticed.
-        after = contents.read(nodes, Query(new.root_passwords, new.name))
-        before = contents.read(old_nodes, Query((password,) if password else ()))
+        after = patroni_scopes.read(nodes, Query(new.root_passwords, new.name))
+        before = patroni_scopes.read(old_nodes, Query((password,) if password else ()))
         lines, has_arrived = report(before, after, question)
         text = "\n".join(render(line, new.terms) for line in lines)
         if has_arrived or time.monotonic() >= deadline:

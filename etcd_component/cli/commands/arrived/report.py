@@ -10,9 +10,9 @@ from etcd_component.model import ROOT
 from etcd_component.shared.adoption.contents import Store
 from etcd_component.shared.adoption.patroni import Scope, client_prefix
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.status import arrival
-from etcd_component.status.access import UsersAndRoles
-from etcd_component.status.contents import Machine, scopes_in, unread
+from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.discovery import patroni_migration
+from etcd_component.status.discovery.patroni_scopes import Machine, scopes_in, unread
 
 _STAY_PAUSED = "Do not resume Patroni, and keep the old etcd running."
 
@@ -37,10 +37,10 @@ def report(
     lines = [f"{each.node.address} was not asked: {each.error}." for each in old if each.error]
     moves = [*_moves(scopes_in(_stores(old)), scopes_in(_stores(new)), question)]
     for move in moves:
-        findings = arrival.obstacles(move)
-        state = "NOT READY" if findings else arrival.summary(move)
+        findings = patroni_migration.obstacles(move)
+        state = "NOT READY" if findings else patroni_migration.summary(move)
         lines += [f"{move.new.prefix}: {state}", *map(_item, findings)]
-    if any(map(arrival.obstacles, moves)):
+    if any(map(patroni_migration.obstacles, moves)):
         return [*lines, _STAY_PAUSED], False
     if not any(move.arrived for move in moves):
         return [*lines, f"No member has arrived. {_STAY_PAUSED}"], False
@@ -116,7 +116,7 @@ def _of_new(machines: Sequence[Machine]) -> Iterator[Finding]:
 
 def _moves(
     old: Sequence[Scope], new: Sequence[Scope], question: Question
-) -> Iterator[arrival.Move]:
+) -> Iterator[patroni_migration.Move]:
     prefixes = sorted({scope.prefix for scope in old})
     strangers = [each for each in new if each.servers and each.prefix not in prefixes]
     for prefix in prefixes:
@@ -125,7 +125,7 @@ def _moves(
             continue
         before = [scope for scope in old if scope.prefix == prefix]
         systems = {scope.system_id for scope in before} - {""}
-        yield arrival.Move(
+        yield patroni_migration.Move(
             before,
             next((scope for scope in new if scope.prefix == prefix), Scope(prefix)),
             question.expected.get(prefix),

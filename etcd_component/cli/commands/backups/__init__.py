@@ -33,8 +33,8 @@ from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
-from etcd_component.status.facts import document_in
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
 
 _TRANSFER_SECONDS = 3600
 """Limit for taking a backup, and for sending one to a node and restoring it there."""

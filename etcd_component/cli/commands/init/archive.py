@@ -14,7 +14,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status import nodes
+from etcd_component.status.collect import nodes
 
 _SECONDS = 120
 _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_login", "no_proxy")

@@ -26,8 +26,8 @@ from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED, Access, Found, Request
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from etcd_component.status import contents, uninstalled
-from etcd_component.status.inspection import Inspection, inspect
+from etcd_component.status.discovery import patroni_scopes, uninstalled
+from etcd_component.status.discovery.inspection import Inspection, inspect
 
 _Findings = Iterator[tuple[str, Finding]]
 """Each with its place."""
@@ -87,7 +87,7 @@ def _proposals(
     answers: Sequence[Inspection], password: str | None, *, always: bool
 ) -> list[Proposal]:
     reached = [answer.node for answer in answers if not answer.error]
-    machines = contents.read(reached, Query((password,) if password else ()))
+    machines = patroni_scopes.read(reached, Query((password,) if password else ()))
     if failed := "; ".join(f"{each.node.address}: {each.error}" for each in machines if each.error):
         raise ReportedError(f"the keys and free ports were not read ({failed}); try again")
     return propose(answers, machines, always=always)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.cli.commands.inspect.new_cluster_proposal import Proposal
 from etcd_component.shared.adoption.patroni import V2, V3, slot_name
-from etcd_component.status.contents import unread
+from etcd_component.status.discovery.patroni_scopes import unread
 
 _STEPS = """\
 Take these steps in this order; `etcd-cluster help move-patroni` has the commands:

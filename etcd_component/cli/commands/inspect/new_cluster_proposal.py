@@ -17,8 +17,8 @@ from etcd_component.shared.adoption.adoption_ways import is_move
 from etcd_component.shared.adoption.contents import DATA_PARENTS, Store
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.adoption.patroni import V2, Scope, client_prefix
-from etcd_component.status.contents import Machine, scopes_in
-from etcd_component.status.inspection import Inspection
+from etcd_component.status.discovery.inspection import Inspection
+from etcd_component.status.discovery.patroni_scopes import Machine, scopes_in
 
 _NAME, _FIRST_PORT, _PORT_STEP = "dcs", 2479, 100
 _PORTS = 3

@@ -19,7 +19,7 @@ from etcd_component.shared.adoption.adoption import obstacles
 from etcd_component.shared.adoption.found import Installed, Request
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
-from etcd_component.status import inspection
+from etcd_component.status.discovery import inspection
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found

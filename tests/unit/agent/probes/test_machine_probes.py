@@ -21,7 +21,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import Refusal, refuse
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 
 __all__ = ["events", "start"]

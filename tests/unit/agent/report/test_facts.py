@@ -16,7 +16,7 @@ from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 
 if TYPE_CHECKING:
     from pathlib import Path

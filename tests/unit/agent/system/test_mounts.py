@@ -37,7 +37,7 @@ from etcd_component.agent.upgrade import snapshot
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.facts import HiddenData
-from etcd_component.status.facts import parse
+from etcd_component.status.collect.facts import parse
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -11,8 +11,8 @@ from etcd_component.cli.commands.arrived.report import Question, report
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.access.permissions import Permission
-from etcd_component.status.access import UsersAndRoles
-from etcd_component.status.desired import DesiredCluster
+from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.collect.desired import DesiredCluster
 from tests.unit.moving import MAIN, keys, machine, store
 
 BOTH, OTHER = "db-1 db-2", "/service/other/"

@@ -57,7 +57,7 @@ class Desk:
         patch.setattr(preflight, "run", self.preflight)
         self.agent = mock.Mock(return_value="")
         patch.setattr(Stack, "clusters", lambda *_: [cluster(2)])
-        patch.setattr("etcd_component.status.nodes.run_agent", self.agent)
+        patch.setattr("etcd_component.status.collect.nodes.run_agent", self.agent)
 
     def _answer(self, _):
         answer = self.answers.pop(0)

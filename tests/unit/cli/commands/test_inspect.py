@@ -18,7 +18,7 @@ from etcd_component.render import backup
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed
 from etcd_component.ssh import LoginSettings
-from etcd_component.status.inspection import Inspection
+from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.cli.inspections import SEQS, adopting, on, reported
 from tests.unit.running import ACCESS, declared, found, loaded, member, url
 

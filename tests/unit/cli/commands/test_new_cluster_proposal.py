@@ -10,7 +10,7 @@ from etcd_component.cli.arguments import parse
 from etcd_component.cli.commands import inspect
 from etcd_component.cli.commands.inspect import migration_steps
 from etcd_component.cli.commands.inspect.new_cluster_proposal import propose
-from etcd_component.status.inspection import Inspection
+from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.moving import MAIN, keys, machine, store
 from tests.unit.running import found, loaded, member
 

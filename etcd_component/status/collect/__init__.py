@@ -1,0 +1,1 @@
+"""Reads what the stack declares, and queries its members and nodes."""

@@ -1,0 +1,327 @@
+"""The desired clusters, members and files of a stack, read from its Pulumi state.
+
+Not from the inventory: an edit that was not applied yet is no drift, and a preview shows it. The
+expected files are the texts that were sent to the nodes.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from etcd_component.advice.terms import Terms
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.model.zones import Zones
+from etcd_component.plan.erased_members import Remains, remains
+from etcd_component.render import desired_state
+from etcd_component.shared.adoption.found import PIGSTY
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.protocol.facts import FormerMember
+from etcd_component.shared.space.defrag import rule_in
+from etcd_component.ssh import Login
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import Declared, InstanceRecord
+from etcd_component.state.records.stack import StackRecord
+from etcd_component.status.collect import access
+from etcd_component.status.collect.access import UsersAndRoles
+
+
+@dataclass(frozen=True, slots=True)
+class Files:
+    """The files on a node, and the login to inspect them."""
+
+    login: Login
+    program: str
+    """SHA-256 of the agent."""
+    owner: str
+    """The stack that claims the node."""
+    data_dir: str
+    settings: str
+    """etcd.yaml without the join settings."""
+    unit: str
+    ca: str
+    certificate: str
+    revoked: str
+    """The revocation list, DER in base64; empty if there is none yet."""
+    rolled_out: bool
+    """Whether the last update restarted the member with these files where needed."""
+    repair: int
+    """The applied value of `etcd_repair`."""
+    exporter: tuple[str, ...] = ()
+    """The systemd units that export node metrics, in the order of their creation."""
+    rejoin: int = 0
+    """The applied value of `etcd_rejoin`."""
+    is_kept: bool = False
+    """Whether the certificate is from before an adoption, so that no update renews it."""
+    defrag: str = ""
+    """The rule of `etcd_defrag` as JSON; empty without one."""
+    missed_revocations: tuple[str, ...] = ()
+    """The entries that an update was to add to its revocation list, but did not reach it with."""
+
+
+@dataclass(frozen=True, slots=True)
+class DesiredMember:
+    """A declared instance."""
+
+    name: str
+    client_url: str
+    peer_url: str
+    version: str
+    learner: bool
+    files: Files | None = None
+    """None until an update has installed them, and after a destroy has deleted their steps."""
+    data_dir: str = ""
+    login: Login | None = field(default=None, repr=False)
+    """None if its node is not claimed."""
+    is_installed: bool = True
+    """Whether its node is claimed."""
+    is_changing: bool = False
+    """Whether an unfinished update or destroy lets it join, rejoin, move or leave."""
+    is_adopted: bool = False
+    quota: int = 0
+    """What the last update wanted for its present data, in bytes; 0 if that is unknown."""
+    awaits_preflight: bool = False
+    """Whether an update has reached its machine, but has not claimed it."""
+
+
+@dataclass(frozen=True, slots=True)
+class DesiredCluster:
+    """A declared cluster, with the credentials of a client."""
+
+    name: str
+    members: tuple[DesiredMember, ...]
+    ca: str
+    client_certificate: str
+    client_key: str = field(repr=False)
+    root_passwords: tuple[str, ...] = field(repr=False)
+    """The desired one, then the one before, which is valid until an update has changed it."""
+    access: UsersAndRoles | None = None
+    """Users and roles; None until an update has created them."""
+    terms: Terms = field(default=Terms.INVENTORY, kw_only=True)
+    """The words of messages about it."""
+    missing: tuple[tuple[str, str], ...] = ()
+    """Member and message for each missing step; if there is any, the cluster is not formed."""
+    restored: int = 0
+    """The number of the last restore."""
+    restoring: int = 0
+    """The number of a restore that an update began and did not finish; 0 without one."""
+    left_behind: tuple[FormerMember, ...] = ()
+    """The instances that are marked lost, if the cluster was ever restored."""
+    former_outputs: bool = False
+    """Whether `status --json` has the keys and values of release 0.1."""
+    adopting: bool = False
+    """Whether an update has begun to adopt it, and none has finished."""
+    is_auth_off: bool = False
+    """Whether it was adopted without authentication, which has not been turned on."""
+    situation: Situation = Situation()  # noqa: RUF009 - it is frozen
+    """What the state shows to be under way."""
+    shares_stack: bool = False
+    """Whether the stack has other clusters."""
+    serves_pigsty: bool = False
+    """Whether it was adopted from Pigsty, or provides its files."""
+    zones: Zones = field(default_factory=Zones)
+    client_kinds: frozenset[str] = frozenset()
+    """The kinds of its declared clients."""
+    remains: Remains | None = None
+    """None unless an unfinished destroy has uninstalled members."""
+
+
+def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
+    """The clusters of an exported deployment, whose secrets must be in plain text.
+
+    Raises ReportedError when there is none yet.
+
+    Outputs of the stack are not used: Pulumi drops them when an update fails, which is when people
+    ask. Those of components stay.
+    """
+    previous = from_export({"deployment": state}, resource_types.CLUSTER)
+    formed = {cluster.name: cluster for cluster in formed_clusters(previous)}
+    clusters = tuple(
+        _partly_adopted(record) or formed.get(name) or _unformed(record)
+        for name, record in previous.clusters.items()
+    )
+    if not clusters:
+        raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
+    is_shared = len(clusters) > 1
+    return tuple(
+        replace(each, terms=record.terms, shares_stack=is_shared, remains=remains(record))
+        for each, record in zip(clusters, previous.clusters.values(), strict=True)
+    )
+
+
+def _require_schema(name: str, schema: object) -> None:
+    if schema != desired_state.SCHEMA:
+        raise ReportedError(
+            f"the state of {name} was written by another version of this program; run `pulumi up`"
+        )
+
+
+def _declared(instance: InstanceRecord) -> Declared:
+    """What the last update wanted for it. Raises ReportedError."""
+    if instance.declared is None:
+        raise ReportedError(
+            f"the state of {instance.name} is incomplete: an update was interrupted, or another"
+            " version of this program wrote it; run `pulumi up`"
+        )
+    _require_schema(instance.name, instance.declared.schema)
+    return instance.declared
+
+
+def _instances(record: ClusterRecord, *, lost: bool = False) -> list[InstanceRecord]:
+    """The instances of a cluster that are marked lost, or the others, ordered by number."""
+    instances = record.instances.values()
+    return [each for each in instances if each.is_removed_as_lost is lost and each.declared]
+
+
+def _situation(record: ClusterRecord) -> Situation:
+    """During an adoption or a migration, the advice for a half-done destroy does not apply."""
+    if record.adoption.is_pending or record.is_migrating:
+        return replace(record.situation, under_way=record.under_way - {Operation.DESTROY})
+    return record.situation
+
+
+def formed_clusters(previous: StackRecord) -> Iterator[DesiredCluster]:
+    """The clusters whose members can be queried. Raises ReportedError."""
+    for record in previous.clusters.values():
+        if cluster := _formed(record):
+            yield cluster
+
+
+def _formed(record: ClusterRecord) -> DesiredCluster | None:
+    configured = [
+        each
+        for each in record.instances.values()
+        if each.config is not None and not each.is_removed_as_lost
+    ]
+    # A destroy deletes the steps that hold files and logins while the members still serve.
+    is_destroying = Operation.DESTROY in _situation(record).under_way
+    instances = _instances(record) if is_destroying else configured
+    members = tuple(_member(record, each) for each in instances)
+    passwords = next((each.root_passwords for each in instances if each.root_passwords), ())
+    # During a CA rotation the bundles differ.
+    ca = "".join(dict.fromkeys(member.files.ca for member in members if member.files))
+    if is_destroying:
+        newest_first = sorted(record.access.root_passwords.items(), reverse=True)
+        passwords = passwords or tuple(password for _, password in newest_first if password)
+        ca = ca or record.pki.bundle
+    admin = record.pki.certificate(resource_names.admin_certificate(record.name))
+    certificate, key = admin.identity
+    if not (members and key and certificate and ca and (passwords or is_destroying)):
+        return None
+    lost = _instances(record, lost=True) if record.restored or record.restoring else ()
+    adopted, document = record.adoption.found, record.declared
+    if document:
+        _require_schema(record.name, document.get("schema"))
+    return DesiredCluster(
+        record.name,
+        members,
+        ca,
+        certificate,
+        key,
+        passwords,
+        access.declared(document),
+        client_kinds=frozenset(document.get("clients", {}).values()),
+        restored=record.restored,
+        restoring=record.restoring,
+        former_outputs=record.has_former_outputs,
+        left_behind=(
+            *(FormerMember(each.name, _declared(each).client_url) for each in lost),
+            *(FormerMember(each.name, each.client_url) for each in record.left_behind),
+        ),
+        adopting=record.adoption.is_pending,
+        is_auth_off=record.adoption.is_auth_off,
+        situation=_situation(record),
+        zones=record.zones,
+        serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
+        or any(each.has_pigsty_paths for each in record.instances.values()),
+    )
+
+
+def _unformed(record: ClusterRecord) -> DesiredCluster:
+    """A cluster that no update has completed, with what is missing."""
+    instances = _instances(record)
+    members = tuple(_member(record, each) for each in instances)
+    missing = tuple((each.name, text) for each in instances if (text := _missing(each)))
+    missing = missing or (("", "it has no client certificate yet"),)
+    passwords = next((each.early_passwords for each in instances if each.early_passwords), ())
+    return DesiredCluster(
+        record.name,
+        members,
+        "",
+        "",
+        "",
+        passwords,
+        missing=missing,
+        situation=_situation(record),
+        adopting=Operation.ADOPTION in record.under_way,
+    )
+
+
+def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
+    """A cluster with members that may run as before, and reject this stack's certificates."""
+    waiting = sorted({*record.adoption.returning} - record.members)
+    if not waiting:
+        return None
+    missing = tuple((each, "it is not taken over yet") for each in waiting)
+    return replace(_unformed(record), missing=missing, adopting=True)
+
+
+def _missing(applied: InstanceRecord) -> str:
+    """The first thing that an instance lacks, in the order of an update; empty if nothing."""
+    if applied.claim is None:
+        return "its node is not claimed yet"
+    if applied.revoked is None:
+        return "it has no certificate yet"
+    if applied.config is None:
+        return "it has no configuration yet"
+    return "" if applied.has_tried_to_join else "it has not joined yet"
+
+
+def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
+    declared = _declared(applied)
+    is_rejoining = applied.claim and applied.claim.counters.rejoin > applied.joined_with.rejoin
+    is_moving = applied.move.count != applied.move.announced
+    return DesiredMember(
+        applied.name,
+        declared.client_url,
+        declared.peer_url,
+        declared.version,
+        declared.learner,
+        files=_files(record, applied),
+        data_dir=declared.data_dir,
+        login=applied.login or applied.claimed_with,
+        is_installed=applied.claim is not None,
+        is_changing=bool(applied.rollout is None or is_rejoining or is_moving),
+        is_adopted=applied.knows_adoption_finished,
+        quota=0 if record.restoring else int(declared.quota),
+        awaits_preflight=applied.has_agent and applied.claim is None,
+    )
+
+
+def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
+    declared = _declared(applied)
+    config, pki = applied.config, applied.pki
+    if not (applied.claim and pki and config and applied.login):
+        return None
+    (unit,) = (text for name, text in config.items() if name.endswith(".service"))
+    has_agent = declared.program == applied.claim.agent
+    labels = record.pki.revocations.labels
+    return Files(
+        applied.login,
+        declared.program,
+        declared.owner,
+        declared.data_dir,
+        config["etcd.yaml"],
+        unit,
+        pki["ca.crt"],
+        pki.get("server.crt") or applied.kept_certificate,
+        pki.get("revoked.crl", "").strip(),
+        has_agent and applied.is_rolled_out,
+        int(declared.repair),
+        tuple((applied.exporter or {}).values()),
+        int(declared.rejoin),
+        is_kept="server.crt" not in pki,
+        defrag=rule_in(applied.defrag_settings),
+        missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),
+    )

@@ -1,0 +1,58 @@
+"""Follows the warnings that steps log on a node, which need not have the agent any more."""
+
+import contextlib
+import socket
+import subprocess
+import threading
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from etcd_component.model import Login
+from etcd_component.remote_agent.command_line import as_root, command_line
+from etcd_component.shared.io.output import JOURNAL_TAG
+from etcd_component.ssh import client
+from etcd_component.status.collect import nodes
+
+_READY: Final = "etcd-journal-follows"
+_READ: Final = f'journalctl -qa -o cat -t {JOURNAL_TAG} --since "@$start" _UID=0'
+_SCRIPT: Final = (
+    f"start=$(date +%s.%N); echo {_READY}; {_READ} -f & cat; kill $!; journalctl --sync; {_READ}"
+)
+"""It follows until its input ends. Then it reads all again, as `-f` may lag behind."""
+
+
+class Follower:
+    """Passes on each new line from a thread of its own, at least once, until it is closed."""
+
+    def __init__(self, login: Login, keys: Path, take: Callable[[str], None]) -> None:
+        """Log in, with temporary files in `keys`. Raises InspectionError and OSError.
+
+        A machine that does not answer gives no lines.
+        """
+        command = command_line([*as_root(sudo=login.sudo), "sh", "-c", _SCRIPT])
+        self._ready = threading.Event()
+        with client.prepared(login, keys) as node:
+            # `ssh` ends when this socket is closed, even if this process is killed.
+            self._socket, remote = socket.socketpair()
+            with remote:
+                self._ssh = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+            self._reader = threading.Thread(target=self._read, args=[take], daemon=True)
+            self._reader.start()
+            self._ready.wait(nodes.SECONDS)
+
+    def _read(self, take: Callable[[str], None]) -> None:
+        with contextlib.suppress(OSError), self._socket.makefile("rb") as stream:
+            for line in (each.decode(errors="replace").rstrip() for each in stream):
+                if self._ready.is_set():
+                    take(line)
+                elif line.endswith(_READY):
+                    self._ready.set()
+        self._ready.set()
+
+    def close(self) -> None:
+        """Wait for the last lines, and log out."""
+        with self._socket, contextlib.suppress(OSError):
+            self._socket.shutdown(socket.SHUT_WR)
+            self._reader.join(nodes.SECONDS)
+        client.end(self._ssh)

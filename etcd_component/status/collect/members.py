@@ -1,0 +1,191 @@
+"""Queries to etcd over TLS, with the client certificate of the stack.
+
+The status of a member comes from `/metrics`, `/version` and `/health`, which need no login. The
+member list, the alarms, users and roles need root's login and a quorum.
+"""
+
+import socket
+import ssl
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from etcd_component.etcd_api import connection
+from etcd_component.etcd_api.connection import Connection
+from etcd_component.etcd_api.errors import (
+    AnswerTimeout,
+    ApiError,
+    CertificateExpired,
+    CertificateRefused,
+    CertificateUntrusted,
+    ConnectTimeout,
+    UnexpectedAnswer,
+    Unreachable,
+    Unresolved,
+    WrongPassword,
+)
+from etcd_component.etcd_api.members import (
+    Alarm,
+    Member,
+    Membership,
+    parse_alarms,
+    parse_members,
+    parse_versions,
+)
+from etcd_component.model.errors import ReportedError
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.status.collect import access
+from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.collect.desired import DesiredCluster
+
+SECONDS = 4
+"""Limit of one request, connecting included."""
+_LOGIN_SECONDS = 6
+"""Limit of the search for a member that accepts root's login."""
+
+Dial = Callable[[str, int, float], socket.socket]
+"""Connects to a host and port within so many seconds; raises Unreachable or OSError."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterStatus:
+    """What needs a login and a quorum."""
+
+    members: tuple[Member, ...] | None = None
+    """None if no member answered."""
+    alarms: tuple[Alarm, ...] = ()
+    error: str = ""
+    """Why no member answered."""
+    rbac: bool = True
+    """Whether authentication is enabled."""
+    access: UsersAndRoles | None = None
+    """Users and roles; None if no member answered."""
+    memberships: Mapping[str, Membership] = field(default_factory=dict)
+    """The answer of each member that was asked for its list, by client URL."""
+
+
+_HEALTH = "/health?exclude=NOSPACE&exclude=CORRUPT"
+"""Tells whether a member can read through a quorum. Alarms are excluded, because they make all
+members unhealthy; they are listed separately."""
+
+
+def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
+    """The TLS context of a client; the key is in a file of `directory` until it is loaded."""
+    ca, pair = (directory / f"{cluster.name}.{suffix}" for suffix in ("ca", "pem"))
+    ca.write_text(cluster.ca, encoding="ascii")
+    pair.touch(0o600)
+    pair.write_text(cluster.client_certificate + cluster.client_key, encoding="ascii")
+    try:
+        return connection.client_context(ca, pair, pair)
+    except ssl.SSLError:
+        raise ReportedError(
+            f"the client certificate and key of cluster {cluster.name} do not match, because an"
+            " update was interrupted; run `pulumi up`"
+        ) from None
+    finally:
+        pair.unlink()
+
+
+def query_member(
+    url: str, tls: ssl.SSLContext, dial: Dial = connection.dial, seconds: float = SECONDS
+) -> ObservedMember:
+    """The status of the member at a client URL; each request may take `seconds`."""
+    session = Connection(url, tls, dial)
+    der, expires = b"", 0.0
+    try:
+        der, expires = session.served_certificate(seconds)
+        metrics = session.get("/metrics", seconds).decode(errors="replace")
+        version = _object(session, "/version", seconds)
+        health = _object(session, _HEALTH, seconds)
+    except Unreachable as error:
+        # With TLS 1.3 the server rejects a client certificate only after the client's handshake.
+        reached = bool(der) or isinstance(error, CertificateRefused | CertificateUntrusted)
+        return ObservedMember(
+            error=_reason(error),
+            reached=reached,
+            is_silent=reached and isinstance(error, AnswerTimeout),
+            is_unresolved=isinstance(error, Unresolved),
+            expired=isinstance(error, CertificateExpired),
+            certificate=der,
+            expires=expires,
+        )
+    finally:
+        session.close()
+    seen = ObservedMember(
+        reached=True,
+        certificate=der,
+        expires=expires,
+        healthy=health.get("health") in {"true", True},
+        reason=str(health.get("reason") or ""),
+    )
+    with suppress(UnexpectedAnswer):
+        seen = seen.with_versions(parse_versions(version))
+    return seen.with_metrics(metrics)
+
+
+def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]:
+    try:
+        document = session.get_json(path, seconds)
+    except UnexpectedAnswer:
+        return {}
+    return document if isinstance(document, dict) else {}
+
+
+def _reason(error: ApiError) -> str:
+    """Why a member did not answer, for a message."""
+    if isinstance(error, AnswerTimeout | ConnectTimeout):
+        return "no answer"
+    if isinstance(error, CertificateRefused):
+        return f"client certificate rejected: {error.alert}"
+    return str(error)
+
+
+def query_cluster(
+    endpoints: Iterable[tuple[str, Dial]], tls: ssl.SSLContext, passwords: Sequence[str]
+) -> ClusterStatus:
+    """Log in as root at the first member that accepts it; fetch members, alarms, users and roles.
+
+    `endpoints` are client URLs, and how to connect to each, of voters that have a leader: other
+    members accept no login. The passwords are tried in order.
+    """
+    if not passwords:
+        return ClusterStatus(error="the state no longer has root's password")
+    deadline = time.monotonic() + _LOGIN_SECONDS
+    reason = "no voter with a leader is reachable"
+    for url, dial in endpoints:
+        session = Connection(url, tls, dial)
+        try:
+            return _cluster_status(session, passwords)
+        except ApiError as error:
+            reason = f"query as root failed at {url}: {_reason(error)}"
+        finally:
+            session.close()
+        if time.monotonic() > deadline:
+            break
+    return ClusterStatus(error=reason)
+
+
+def _log_in(session: Connection, passwords: Sequence[str]) -> str:
+    """The token; empty if authentication is disabled."""
+    for password in passwords[:-1]:
+        with suppress(WrongPassword):
+            return session.log_in({"name": "root", "password": password}, SECONDS)
+    return session.log_in({"name": "root", "password": passwords[-1]}, SECONDS)
+
+
+def _cluster_status(session: Connection, passwords: Sequence[str]) -> ClusterStatus:
+    token = _log_in(session, passwords)
+    call = partial(session.call, token=token, seconds=SECONDS)
+    answer = call("cluster/member/list", {})
+    members, cluster_id = parse_members(answer), answer.get("header", {}).get("cluster_id", 0)
+    return ClusterStatus(
+        members,
+        parse_alarms(call("maintenance/alarm", {"action": "GET"})),
+        rbac=bool(token),
+        access=access.fetch(call),
+        memberships={session.url: Membership(int(cluster_id), members)},
+    )

@@ -1,0 +1,1 @@
+"""Examines machines without a state, for an inspection, an adoption or a migration."""

@@ -1,0 +1,54 @@
+"""Asks machines over SSH which etcds run there. It needs no state and installs nothing."""
+
+import json
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass
+
+from etcd_component.model import Node
+from etcd_component.model.decoding import from_json
+from etcd_component.shared.adoption.found import KEY, Found, Request
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect.facts import document_in
+from etcd_component.status.collect.nodes import run_agent
+
+SECONDS = 90
+"""Limit for a node; each password takes etcd a moment to check."""
+
+
+@dataclass(frozen=True, slots=True)
+class Inspection:
+    """What runs on a node. `decide.adoption.choose` picks an instance's member from it."""
+
+    node: Node
+    running: tuple[Found, ...] = ()
+    error: str = ""
+    """Why the node was not inspected; empty if it was."""
+    clusters: tuple[str, ...] | None = None
+    """Those of ours that are installed there, running or not; None if that is unknown."""
+    final_snapshots: tuple[str, ...] = ()
+    """Their file names."""
+
+
+def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -> list[Inspection]:
+    """Inspect all nodes at once; the results are in their order.
+
+    The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.
+    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds.
+    """
+    stdin = json.dumps(asdict(request)).encode()
+    return for_each(lambda node: _inspect(node, stdin, seconds), nodes)
+
+
+def _inspect(node: Node, stdin: bytes, seconds: float) -> Inspection:
+    try:
+        output = run_agent(node.login, ["inspect"], seconds, stdin)
+        document = document_in(output, KEY)
+        return Inspection(
+            node,
+            tuple(from_json(Found, each) for each in document[KEY]),
+            clusters=tuple(document["clusters"]) if "clusters" in document else None,
+            final_snapshots=tuple(document.get("final_snapshots", ())),
+        )
+    except InspectionError as error:
+        return Inspection(node, error=str(error))

@@ -1,0 +1,84 @@
+"""Members of ours that are no longer installed, as the machines show it without a state. Pure.
+
+They cannot be started, so this replaces the usual advice for a member that is down.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.advice.text import join
+from etcd_component.etcd_api.members import Member
+from etcd_component.model.words import join_words
+from etcd_component.plan.erased_members import Kept, Remains, way_back
+from etcd_component.shared.adoption.adoption import endpoint
+from etcd_component.shared.adoption.found import ACCEPTED, Found
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.status.discovery.inspection import Inspection
+
+
+@dataclass(frozen=True, slots=True)
+class Uninstalled:
+    """A cluster that lacks members."""
+
+    cluster: str
+    machines: tuple[Inspection, ...]
+    """Those that had these members."""
+    running: tuple[Found, ...]
+    """The other members."""
+    finding: Finding
+
+
+def find(answers: Sequence[Inspection]) -> Iterator[Uninstalled]:
+    """The clusters that have members on these machines which are no longer installed."""
+    running = [found for answer in answers for found in answer.running]
+    clusters = {each.cluster_id: each.installed.cluster for each in running if each.installed}
+    for cluster_id, name in clusters.items():
+        own = tuple(each for each in running if each.cluster_id == cluster_id)
+        seen = {each.member_id for each in own}
+        gone = {
+            member: answer
+            for member in own[0].members
+            for answer in answers
+            if member.started and member.id not in seen and _has_lost(answer, name, member)
+        }
+        if gone:
+            yield Uninstalled(name, tuple(gone.values()), own, _finding(gone, own))
+
+
+def _has_lost(answer: Inspection, cluster: str, member: Member) -> bool:
+    if answer.clusters is None or cluster in answer.clusters:
+        return False
+    is_at_its_address = answer.node.address == endpoint(member.peer_url)[0]
+    return is_at_its_address or bool(_snapshot(answer, member))
+
+
+def _snapshot(answer: Inspection, member: Member) -> str:
+    """The newest final snapshot of a member, whose name ends with a time and a revision."""
+    own = (name for name in answer.final_snapshots if name.rsplit("-", 2)[0] == member.name)
+    return max(own, default="")
+
+
+def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Finding:
+    names = tuple(sorted(member.name for member in gone))
+    # The way back copies the data of the last one, so that must be one that was seen.
+    seen = {each.name: each.data_dir for each in running}
+    others = (each.name for each in running[0].members if each.started)
+    left = {name: "" for name in others if name not in {*names, *seen}} | seen
+    snapshots = sorted(_snapshot(answer, member) for member, answer in gone.items())
+    if all(snapshots):
+        found = Remains(names, left, Kept.FINAL_SNAPSHOT)
+        problem = f"a destroy {found.loss} ({', '.join(snapshots)})"
+    else:
+        found = Remains(names, left, Kept.UNKNOWN)
+        problem = f"a destroy or a reinstallation {found.loss}; a final snapshot is missing"
+    # Logins are only tried while the cluster has a quorum.
+    if not any(each.access.login == ACCEPTED or each.access.has_backup_login for each in running):
+        return Finding(problem, way_back(found))
+    removals = (Command(f"etcdctl member remove {member.id:x}") for member in gone)
+    fix = Remedy(
+        "the others still serve, so run {remove}, and {adopt}",
+        remove=join(" and ", (Remedy("{command}", command=each) for each in removals)),
+        adopt=Manual(Action.OTHER, f"adopt the cluster without {join_words(names)}"),
+    )
+    return Finding(problem, fix)

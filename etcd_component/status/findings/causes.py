@@ -1,0 +1,35 @@
+"""Turns the causes that the nodes' readings show into findings."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.shared.diagnosis.causes import diagnose
+from etcd_component.status.findings import links
+from etcd_component.status.results import ClusterView, Finding, Row
+
+
+def cause_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report the faults of machines and of the network."""
+    return diagnosed(view.rows)
+
+
+def diagnosed(rows: tuple[Row, ...]) -> Iterator[Finding]:
+    """Yield one finding for each cause. The view itself is built from these."""
+    networks = links.networks(rows)
+    nodes = {
+        row.name: replace(row.facts.all_readings, network=networks[row.name])
+        for row in rows
+        if row.facts
+    }
+    for cause in diagnose(nodes):
+        if cause.is_one_sided:
+            continue
+        yield Finding(
+            cause.type,
+            cause.problem,
+            cause.remedy,
+            cause.member,
+            note=cause.is_note,
+            explains=cause.explains,
+            trouble=cause.trouble,
+        )

@@ -1,0 +1,186 @@
+"""Finds problems of a cluster as a whole: authentication, alarms, users and roles."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.clients import unmanaged_advice
+from etcd_component.advice.remedy import (
+    DEFRAG,
+    UP,
+    Action,
+    Change,
+    Command,
+    Edit,
+    Manual,
+    Remedy,
+    by_hand,
+)
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE
+from etcd_component.etcd_api.versions import alarm_names_corrupt_member, numbers
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Trait,
+    Urgency,
+)
+from etcd_component.shared.space.defrag import is_safe
+from etcd_component.status.collect import access
+from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.results import ClusterView, Finding, Observation, Row
+
+RBAC_OFF = FindingType(
+    "rbac-off",
+    Section.REPAIR,
+    "Authentication was disabled. In a cluster adopted without it, this is only a note.",
+    traits=Trait.INDEPENDENT_OF_DISK,
+)
+RBAC_ON = FindingType(
+    "rbac-on",
+    Section.OTHER,
+    "Authentication was enabled by hand in a cluster that was adopted without it. Set `etcd_auth:"
+    " true`.",
+)
+NO_LIST = FindingType(
+    "no-list",
+    Section.OTHER,
+    "Root's login failed on all members. Somebody may have [changed the"
+    " password](../clients/users-and-roles.md#if-it-is-lost).",
+    traits=Trait.SYMPTOM | Trait.NEEDS_CONNECTION,
+    hidden_by=Condition.RESTORE,
+    urgency=Urgency.UNEXPLAINED_OUTAGE,
+)
+ALARM = FindingType(
+    "alarm",
+    Section.DATABASE,
+    "etcd has raised [NOSPACE](../operations/defrag.md) or"
+    " [CORRUPT](../alerts.md#etcdalarmcorrupt), and refuses writes.",
+    traits=Trait.INDEPENDENT_OF_DISK,
+    urgency=Urgency.ALARM,
+)
+ACCESS = FindingType(
+    "access",
+    Section.REPAIR,
+    "A declared role or user was changed. Passwords are not checked.",
+    traits=Trait.INDEPENDENT_OF_DISK,
+    hidden_by=Condition.HAND_BACK | Condition.UPDATE,
+)
+UNMANAGED = FindingType(
+    "unmanaged",
+    Section.OTHER,
+    "A note: etcd has [unmanaged users or"
+    " roles](../clients/users-and-roles.md#users-and-roles-missing-from-the-inventory).",
+)
+
+_AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
+_CHECK_LOGIN = Remedy(
+    "",
+    look=Manual(
+        Action.LOOK,
+        "if etcd rejects root's password, follow `etcd-cluster help users-and-roles/if-it-is-lost`;"
+        " otherwise the cause is unknown, so read etcd's journal on the leader",
+    ),
+)
+
+
+def cluster_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report on authentication, users, roles and alarms."""
+    observation, rows = view.observation, view.rows
+    status = observation.status
+    voters = [row for row in rows if row.declared and not row.declared.learner]
+    # A repair of any voter applies the users and roles again, but it fails on one that is down.
+    first = min(voters, key=lambda row: not row.observed.healthy, default=None)
+    message = "authentication is disabled: any client with a certificate has full access"
+    if not status.rbac and observation.cluster.is_auth_off:
+        logins = Manual(Action.OTHER, "give the clients their logins")
+        remedy = Remedy("{logins}, then {on}", logins=logins, on=_AUTH_ON)
+        yield Finding(RBAC_OFF, message, remedy, note=True)
+    elif first and not status.rbac:
+        yield first.repairable(RBAC_OFF, message)
+    elif status.members is not None and observation.cluster.is_auth_off:
+        yield Finding(RBAC_ON, "authentication was enabled outside the stack", _AUTH_ON, note=True)
+    if view.has_quorum and status.members is None:
+        yield Finding(NO_LIST, f"members and alarms are unknown: {status.error}", _CHECK_LOGIN)
+    if first:
+        yield from _access_findings(observation, first)
+    corrupt = [alarm.member_id for alarm in status.alarms if alarm.kind == CORRUPT]
+    names = {member.id: member.name for member in status.members or ()}
+    for alarm in status.alarms:
+        if alarm.kind == CORRUPT:
+            yield _corrupt_finding(alarm.member_id, rows, alone=len(corrupt) == 1)
+            continue
+        member = names.get(alarm.member_id, "")
+        if alarm.kind == NOSPACE:
+            remedy = _make_room(observation, rows)
+            yield Finding(ALARM, "alarm NOSPACE: writes are rejected", remedy, member)
+        else:
+            look = Remedy("see {alarms}", alarms=Command("etcdctl alarm list")).as_partial()
+            yield Finding(ALARM, f"alarm {alarm.kind}", look, member)
+
+
+def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
+    """A defragmentation alone ends NOSPACE only if what is in use leaves enough room."""
+    full = [
+        row
+        for row in rows
+        if row.observed.takes_part and not is_safe(replace(row.observed, size=row.observed.in_use))
+    ]
+    if not full:
+        return Remedy("run {defrag}", defrag=DEFRAG)
+    if observation.cluster.situation.under_way and any(row.awaits_higher_quota for row in full):
+        return Remedy("run {up} for the higher quota, then run {defrag}", up=UP, defrag=DEFRAG)
+    return Remedy(
+        "data and history fill the quota: raise {quota}, run {up}, then run {defrag}",
+        quota=Edit("etcd_quota", Change.RAISE),
+        up=UP,
+        defrag=DEFRAG,
+    ).otherwise(f"or try `{DEFRAG.line} --compact`, which drops the history")
+
+
+_FIND_MAJORITY = Remedy(
+    "compare the members with {compare}, and raise {etcd_rejoin} on one that differs from the"
+    " majority",
+    compare=Command("etcdctl endpoint hashkv --cluster"),
+    rejoin=Manual(
+        Action.DECIDE,
+        Text(
+            "raise {etcd_rejoin} on the member that differs from the majority, and run `pulumi up`"
+        ),
+    ),
+)
+
+
+def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> Finding:
+    if not member_id:
+        return Finding(ALARM, "alarm CORRUPT without a member ID", _FIND_MAJORITY)
+    row = next(
+        (row for row in rows if row.observed.listed and row.observed.listed.id == member_id), None
+    )
+    if row is None:
+        problem = "alarm CORRUPT of a member that has left the cluster"
+        remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
+        return Finding(ALARM, problem, remedy, f"{member_id:x}")
+    if row.declared is None:
+        remedy = by_hand(Action.REFER, "remove that member first")
+        return Finding(ALARM, "alarm CORRUPT", remedy, row.name)
+    # The member itself may be down; after a start the version is "not_decided".
+    versions = filter(numbers, (row.observed.cluster_version for row in rows))
+    if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):
+        others = "" if alone else ", which is not the only one"
+        return Finding(ALARM, f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)
+    return rejoin_finding(
+        ALARM, "alarm CORRUPT: its data differs from that of the other members", row, rows
+    )
+
+
+def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
+    actual, desired = observation.status.access, observation.cluster.access
+    if actual is None or desired is None:
+        return
+    for message in access.differences(desired, actual):
+        yield first.repairable(ACCESS, message)
+    if names := access.unmanaged(desired, actual):
+        remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
+        message = Text("not in the {inventory}: {names}", names=names)
+        yield Finding(UNMANAGED, message, remedy, note=True)

@@ -1,0 +1,172 @@
+"""Finds files and helper units on a node that differ from what the stack has installed."""
+
+import difflib
+import hashlib
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.remote_agent import agent_file
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
+from etcd_component.shared.protocol.facts import Facts
+from etcd_component.status.collect.desired import Files
+from etcd_component.status.results import RUN_UPDATE, Finding, Row
+
+SETTINGS = FindingType(
+    "settings",
+    Section.REPAIR,
+    "etcd's configuration was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+UNIT = FindingType(
+    "unit",
+    Section.REPAIR,
+    "etcd's unit or [our drop-in](../plan/nodes.md#the-unit) was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+CA = FindingType(
+    "ca",
+    Section.REPAIR,
+    "The CA bundle was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+CERTIFICATE = FindingType(
+    "certificate",
+    Section.REPAIR,
+    "The member's certificate was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+REVOKED = FindingType(
+    "revoked",
+    Section.REPAIR,
+    "The revocation list was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+REVOCATION_PENDING = FindingType(
+    "revocation-pending",
+    Section.UPDATE,
+    "An update that revokes certificates has not reached this member, so it may still accept them.",
+)
+BACKUP_SETTINGS = FindingType(
+    "backup-settings",
+    Section.DATABASE,
+    "A node cannot read the settings of its backups, and takes none.",
+)
+PIGSTY_PATHS = FindingType(
+    "pigsty-paths",
+    Section.REPAIR,
+    "A file of `etcd_pigsty_paths` was modified or is missing.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+EXPORTER = FindingType(
+    "exporter",
+    Section.REPAIR,
+    "The units of the [node metrics](metrics.md#node-metrics) are missing, stopped or modified.",
+    hidden_by=Condition.CHANGING_FILES,
+    needs=("unit", "exporter"),
+)
+FENCE = FindingType(
+    "fence",
+    Section.REPAIR,
+    "The units of the [fence](../emergencies/fencing.md) are missing, stopped or modified.",
+    hidden_by=Condition.CHANGING_FILES,
+    needs=("unit",),
+)
+FORMER_TOOL = FindingType(
+    "former-tool",
+    Section.REPAIR,
+    "[The former tool](../move-in/adoption.md#the-former-playbook-and-package-upgrades) has"
+    " changed an adopted member.",
+    needs=("unit",),
+)
+FORMER_FILES = FindingType(
+    "former-files",
+    Section.OTHER,
+    "A note: the former tool has rewritten files that the member does not use.",
+)
+
+_MAX_DIFF_LINES = 6
+
+
+def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+    """Report the configuration, unit and certificates that differ from the stack's."""
+    if diff := _diff(files.settings, facts.configuration):
+        yield row.repairable(SETTINGS, "etcd.yaml differs from the stack", diff)
+    elif diff := _diff(files.settings, facts.settings):
+        yield row.repairable(SETTINGS, "settings.yaml differs from the stack", diff)
+    elif not facts.is_composed:
+        yield row.repairable(SETTINGS, "the join settings in etcd.yaml were modified")
+    if diff := _diff(files.unit, facts.unit_file):
+        yield row.repairable(UNIT, "the systemd unit differs from the stack", diff)
+    # Earlier releases wrote none.
+    if not facts.has_boot_drop_in and facts.program == files.program == agent_file.sha256():
+        yield row.repairable(UNIT, "the drop-in that lets the boot end is missing or modified")
+    ca, certificate = _sha256(files.ca), _sha256(files.certificate)
+    for type_, name, actual, desired in (
+        (CA, "the CA bundle (ca.crt)", facts.ca, ca),
+        (CERTIFICATE, "the certificate (server.crt)", facts.certificate, certificate),
+        (REVOKED, "the revocation list (revoked.crl)", facts.revoked, files.revoked),
+    ):
+        if actual != desired:
+            state = "differs from the stack" if actual else "is missing"
+            yield row.repairable(type_, f"{name} {state}")
+    if missed := ", ".join(files.missed_revocations):
+        message = f"it has missed an update, and may still accept revoked certificates ({missed})"
+        yield Finding(REVOCATION_PENDING, message, RUN_UPDATE, row.name)
+    if facts.has_unreadable_backup_settings:
+        message = "the settings of its backups cannot be read, so it takes none"
+        yield row.repairable(BACKUP_SETTINGS, message)
+    if outdated := ", ".join(facts.outdated_pigsty_paths):
+        message = f"Pigsty's files differ from the member's own: {outdated}"
+        yield row.repairable(PIGSTY_PATHS, message)
+
+
+def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+    """Report an exporter of node metrics that is missing, stopped or modified."""
+    units = "".join(files.exporter)
+    if units and facts.exporter != _sha256(units):
+        state = {"": "missing", "stopped": "stopped"}.get(facts.exporter, "modified")
+        message = Text(
+            "the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir}) is {state}",
+            state=state,
+        )
+        yield row.repairable(EXPORTER, message)
+
+
+def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+    """Report a fence that does not run."""
+    if facts.runs_the_fence:
+        return
+    problem = "the fence does not run, so this member would keep serving after a restore without it"
+    if files.program == agent_file.sha256():
+        yield row.repairable(FENCE, problem)
+    else:
+        # An earlier release made the last update.
+        remedy = Remedy("the next {up} installs it", up=UP)
+        yield Finding(FENCE, problem, remedy, row.name, note=True)
+
+
+def former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:
+    """Report what the former tool has changed since the adoption."""
+    for change in facts.harmful_changes:
+        yield row.repairable(FORMER_TOOL, change)
+    if facts.harmless_changes:
+        changes = ", ".join(facts.harmless_changes)
+        message = f"since the adoption, {changes}; the member does not use these files"
+        yield Finding(FORMER_FILES, message, member=row.name, note=True)
+
+
+def _sha256(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def _diff(desired: str, actual: str) -> tuple[str, ...]:
+    """Lines that differ, with `-` and `+`; empty when the texts are the same."""
+    if desired == actual:
+        return ()
+    lines = [
+        line for line in difflib.ndiff(desired.splitlines(), actual.splitlines()) if line[0] in "+-"
+    ]
+    if len(lines) > _MAX_DIFF_LINES:
+        lines[_MAX_DIFF_LINES:] = [f"... and {len(lines) - _MAX_DIFF_LINES} more lines"]
+    return tuple(lines)

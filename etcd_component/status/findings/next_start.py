@@ -1,0 +1,75 @@
+"""Findings about a member that runs, but could not start again. Pure."""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual, Remedy, by_hand
+from etcd_component.etcd_api.quorum import may_remove
+from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Trait,
+    Urgency,
+)
+from etcd_component.shared.members import next_start
+from etcd_component.shared.members.next_start import Obstacle, described
+from etcd_component.shared.protocol.facts import Facts
+from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.results import Finding, Row
+
+CANNOT_RESTART = FindingType(
+    "cannot-restart",
+    Section.REJOIN,
+    "etcd runs, but lacks something that its next start needs: its WAL, database or snapshot"
+    " file, its program, keys, user or address, or a permission. No update restarts it. If data is"
+    " missing, take a backup before anything stops it. Flipped bits inside a file are not found.",
+    traits=Trait.MAY_ADVISE_RESTORE,
+    hidden_by=Condition.UNREADABLE_DISK | Condition.MISSING_MOUNT,
+    urgency=Urgency.CANNOT_RESTART,
+)
+
+_RESTORE = Remedy(
+    "restore that backup",
+    choose=Manual(
+        Action.DECIDE, "make that backup the source of a restore (see `etcd-cluster help restore`)"
+    ),
+    restore=Edit("etcd_restore", Change.SET),
+    up=UP,
+)
+
+
+def start_findings(
+    row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
+) -> Iterator[Finding]:
+    """`has_drift` is whether other findings ask for a repair of its files already."""
+    obstacles = facts.start_obstacles
+    if of_data := [each for each in obstacles if each.is_of_data]:
+        remedy = _for_data(row, facts, rows, of_data)
+        yield Finding(CANNOT_RESTART, described(of_data), remedy, row.name)
+    for each in obstacles:
+        if each.kind == next_start.MACHINE:
+            remedy = by_hand(Action.OTHER, f"{each.cure} on {row.name}", row.name)
+            yield Finding(CANNOT_RESTART, described([each]), remedy, row.name)
+        elif each.kind == next_start.INSTALLATION and not has_drift:
+            yield row.repairable(CANNOT_RESTART, described([each]))
+
+
+def _for_data(
+    row: Row, facts: Facts, rows: tuple[Row, ...], obstacles: Sequence[Obstacle]
+) -> Remedy:
+    voters = [each for each in rows if each.observed.is_voter]
+    if not any(each.observed.healthy for each in voters):
+        words = "do not stop it, and take a backup as soon as the cluster serves again"
+        return by_hand(Action.REFER, words)
+    if not row.observed.is_voter:
+        return rejoin_finding(CANNOT_RESTART, "", row, rows).remedy
+    defrag_restarts = len(voters) > 1 and defragments_unsafely(row.observed.version)
+    if may_remove(len(voters), len(voters) - 1):
+        cure = rejoin_finding(CANNOT_RESTART, "", row, rows).remedy
+    elif not defrag_restarts and all(each.kind == next_start.DATABASE for each in obstacles):
+        cure = Remedy("run {defrag}, which writes that file again", defrag=DEFRAG)
+    else:
+        cure = _RESTORE
+    first = next_start.back_up(row.name, has_backups=bool(facts.backups))
+    return Remedy("{first}; then {cure}", first=first, cure=cure)

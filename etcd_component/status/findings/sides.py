@@ -1,0 +1,97 @@
+"""The sides of a split brain, from what the members and their nodes have answered. Pure."""
+
+from etcd_component.etcd_api.members import Membership
+from etcd_component.model import quorum
+from etcd_component.shared.members import sides
+from etcd_component.shared.members.sides import Account, Side
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.collect.desired import DesiredMember
+from etcd_component.status.findings.restores import missed_restore
+from etcd_component.status.results import Observation
+
+
+def sides_of(observation: Observation) -> tuple[Side, ...]:
+    """Empty for one cluster. The two sides of a restore of ours have findings of their own."""
+    if observation.cluster.restoring:
+        return ()
+    missed = missed_restore(observation)
+    members = [
+        each
+        for each in observation.cluster.members
+        if each.name not in missed and _may_have_data(observation, each)
+    ]
+    accounts = [_account(observation, each) for each in members]
+    found = sides.find(accounts) or _with_unseen_side(observation, members, accounts)
+    return tuple(
+        Side(tuple(each for each in accounts if _side_of(each, found) is side)) for side in found
+    )
+
+
+def _status(observation: Observation, member: DesiredMember) -> ObservedMember:
+    return observation.members.get(member.client_url, ObservedMember())
+
+
+def _may_have_data(observation: Observation, member: DesiredMember) -> bool:
+    facts = observation.inspected.get(member.name)
+    if facts and member.files and facts.owner not in {"", member.files.owner}:
+        return False
+    if not _status(observation, member).error:
+        return True
+    # A member that has left may have stopped before it learned of its removal.
+    if member.is_changing and Operation.SHRINK in observation.cluster.situation.under_way:
+        return False
+    return facts is None or facts.stage == "joined"
+
+
+def _account(observation: Observation, member: DesiredMember) -> Account:
+    told = observation.status.memberships.get(member.client_url, Membership(0, ()))
+    cluster_id, members = told.cluster_id, told.members
+    runs = not _status(observation, member).error
+    if facts := observation.inspected.get(member.name):
+        cluster_id = cluster_id or facts.cluster_id
+        # While etcd replays its log, it answers with past lists. Its database has the last one.
+        is_starting = facts.unit == "activating"
+        stored = facts.stored_members
+        members = members or (stored if is_starting else ()) or facts.members or stored
+        runs = runs or bool(facts.members)
+    return Account(member.name, member.peer_url, cluster_id, members, runs)
+
+
+def _with_unseen_side(
+    observation: Observation, members: list[DesiredMember], accounts: list[Account]
+) -> tuple[Side, ...]:
+    """The side that gave a member list, and those outside it if they may have taken writes.
+
+    They may if they are a quorum of the declared voters, or if one of them leads.
+    """
+    seen = tuple(each for each in accounts if each.id)
+    listed = [entry for each in seen for entry in each.members]
+    outside, voters, leads = [], 0, False
+    for member, account in zip(members, accounts, strict=True):
+        status = _status(observation, member)
+        is_listed = (
+            any(entry.id == status.id for entry in listed)
+            if status.id
+            else account.entry_in(listed) is not None
+        )
+        if not (is_listed or account.members):
+            outside.append(account)
+            voters += not (member.learner or member.is_changing)
+            leads = leads or (status.is_leader and status.healthy)
+    declared = sum(not each.learner for each in observation.cluster.members)
+    if seen and (leads or voters >= quorum(declared or 1)):
+        return Side(seen), Side(tuple(outside))
+    return ()
+
+
+def _side_of(account: Account, found: tuple[Side, ...]) -> Side | None:
+    """A member without a list goes with the shortest one that has it: the others may be stale."""
+    if (side := sides.side_of(account.name, found)) or account.members:
+        return side
+    listing = (
+        side
+        for side in found
+        if account.entry_in(side.members) and account.cluster_id in {0, side.cluster_id}
+    )
+    return min(listing, key=lambda side: len(side.members), default=None)

@@ -1,0 +1,208 @@
+"""Finds half-done operations, and says how to finish or undo them."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import (
+    NO_REMEDY,
+    UP,
+    Action,
+    Change,
+    Command,
+    Edit,
+    Manual,
+    Remedy,
+    by_hand,
+)
+from etcd_component.advice.text import Text, join
+from etcd_component.model.words import join_words
+from etcd_component.plan import erased_members
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.operations.row import Outcome
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.findings.edit_advice import correction
+from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding, RemedyKind, Row
+
+UNFINISHED = {
+    operation: FindingType(
+        f"{operation.value}-unfinished",
+        Section.UNFINISHED,
+        f"The {operation.noun} has not finished.",
+        # No update finishes a hand-back, so the planned resources do not show it.
+        traits=Trait.NONE if operation is Operation.HAND_BACK else Trait.NOT_IN_PREVIEW,
+        urgency=Urgency.UNFINISHED,
+    )
+    for operation in Operation
+}
+
+_OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
+"""The operations that concern only some members."""
+_UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
+_RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
+_ADOPT = Remedy(
+    "to keep the cluster, {adopt}",
+    adopt=Manual(
+        Action.OTHER, "adopt the cluster with a new stack (see `etcd-cluster help lost-state`)"
+    ),
+)
+_REVERTS = {
+    Operation.GROW: by_hand(Action.UNDO_EDIT, Text("delete its {line}")),
+    Operation.SHRINK: by_hand(Action.UNDO_EDIT, Text("put its {line} back")),
+    Operation.UPGRADE: _RESTORE_VERSION,
+    Operation.DOWNGRADE: _RESTORE_VERSION,
+}
+
+
+def adoption_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report an adoption that has stopped after it took over the last member."""
+    if view.cluster.adopting:
+        problem = "all members are taken over, but later steps have not run"
+        yield Finding(UNFINISHED[Operation.ADOPTION], problem, RUN_UPDATE)
+
+
+def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report each half-done operation that has no finding yet."""
+    rows, situation, recorded = view.rows, view.situation, view.cluster.situation.under_way
+    named = {finding.type for finding in view.findings}
+    for operation in Operation:
+        if operation not in situation.under_way or UNFINISHED[operation] in named:
+            continue
+        if operation is Operation.HAND_BACK:
+            yield _hand_back(view.cluster, rows)
+        elif operation not in recorded:
+            yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
+        elif operation is Operation.DESTROY:
+            yield _destroy(view.cluster, rows)
+        else:
+            yield _update(operation, rows, situation, view.findings)
+
+
+def _update(
+    operation: Operation, rows: tuple[Row, ...], situation: Situation, others: tuple[Finding, ...]
+) -> Finding:
+    """The finding about an operation that `pulumi up` has begun."""
+    problem = f"the {operation.noun} has not finished"
+    changing = [row.name for row in rows if row.is_changing]
+    if operation in _OF_MEMBERS and changing:
+        problem += f" for {join_words(changing)}"
+    if rejoin := next((each for each in others if each.kind is RemedyKind.REJOIN), None):
+        # The same update again would fail at that member.
+        remedy = Remedy(
+            "it needs the rejoin of {member}, which finishes it",
+            member=rejoin.member,
+            rejoin=rejoin.remedy,
+        )
+    elif lost := next((each for each in others if Trait.DATA_LOSS in each.type.traits), None):
+        remedy = by_hand(Action.REFER, f"first follow the advice for {lost.member}")
+    elif corrected := correction(rows):
+        remedy = corrected
+    else:
+        remedy = Remedy("run {up} to finish it", up=UP)
+    return Finding(
+        UNFINISHED[operation], problem, remedy, alternative=_revert(operation, situation)
+    )
+
+
+def _revert(operation: Operation, situation: Situation) -> Remedy:
+    alone = replace(situation, under_way=frozenset({operation}))
+    if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
+        return NO_REMEDY
+    undo = _REVERTS.get(operation, _UNDO)
+    return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
+
+
+def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+    """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
+    type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
+    finish = Remedy(
+        "to finish it, {removal}", removal=erased_members.removal(shares_stack=cluster.shares_stack)
+    )
+    keep = Remedy("to keep the cluster, run {up}", up=UP)
+    if cluster.shares_stack:
+        problem = "its removal was refused or interrupted"
+        declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
+        keep = Remedy("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
+    has_quorum = any(row.observed.healthy for row in rows)
+    found, ruling = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
+    if found and (ruling.is_refused or not has_quorum):
+        problem += f", and {found.loss}"
+        back = erased_members.way_back(found, shares_stack=cluster.shares_stack)
+        if ruling.is_refused:
+            # That way finishes the destroy too, but not before the last copy of the data is safe.
+            return Finding(type_, problem, back)
+        # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
+        has_data = found.kept is erased_members.Kept.DATA
+        return Finding(type_, problem, finish, alternative=keep if has_data else back)
+    if ruling.is_refused:
+        return Finding(
+            type_, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, alternative=finish
+        )
+    declared = [row for row in rows if row.declared]
+    removed = [row.name for row in declared if _is_uninstalled(row)]
+    removed += [name for name in (found.gone if found else ()) if name not in removed]
+    if declared and not removed:
+        return Finding(type_, problem, keep, alternative=finish)
+    problem += f", and has uninstalled {join_words(removed) or 'all members'}"
+    rejoin = Remedy(
+        "{keep}, then raise {rejoin} on the uninstalled hosts",
+        keep=keep,
+        rejoin=Edit("etcd_rejoin", Change.RAISE),
+        up=UP,
+    )
+    return Finding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)
+
+
+def _is_uninstalled(row: Row) -> bool:
+    """The state may lack the uninstall, or have the files that a later update has installed."""
+    assert row.declared is not None
+    return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
+
+
+def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+    done = [row.name for row in rows if row.is_handed_back]
+    # Beside a member that was handed back, one without the agent is the former tool's, too.
+    theirs = [row for row in rows if done and row.has_lost_agent]
+    down = [row.name for row in theirs if not row.is_handed_back]
+    declared = [row.declared for row in rows if row.declared and row not in theirs]
+    left = [member.name for member in declared if member.is_adopted]
+    later = [member.name for member in declared if not member.is_adopted]
+    remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
+    first = Remedy("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
+    cures: list[str] = [Remedy("{cure}; then ", cure=_with_former_tool(name)) for name in down]
+    hand_back = f"etcd-node hand-back --cluster {cluster.name}"
+    commands = {
+        f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
+        for index, name in enumerate(left)
+    }
+    on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
+    finish = Remedy(
+        "to finish it, {first}" + on_nodes + "{removal}",
+        first=join("", [*cures, first]),
+        members=join_words(left),
+        **commands,
+        removal=erased_members.removal(shares_stack=cluster.shares_stack),
+    )
+    type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
+    if not done:
+        # The finding about the interrupted member takes it back.
+        return Finding(type_, problem, alternative=finish)
+    return Finding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
+
+
+def _with_former_tool(name: str) -> Manual:
+    words = f"start {name} with the former tool, or add it again with that if its data is lost"
+    return Manual(Action.USE_FORMER_TOOL, words, name)
+
+
+def _on_nodes_only(
+    operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
+) -> Iterator[Finding]:
+    """Notes about what the state lacks, such as a step that was killed. They advise nothing."""
+    for row in rows:
+        if operation in row.under_way:
+            message = f"the {operation.noun} has not finished on its node"
+            if not is_updating:
+                message += ", although the state has no unfinished update"
+            yield Finding(UNFINISHED[operation], message, member=row.name, note=True)

@@ -1,0 +1,29 @@
+"""Finds what keeps a cluster from forming. Its members cannot be queried yet."""
+
+from collections.abc import Iterator
+
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.findings.no_answer import not_inspected
+from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding
+
+NOT_FORMED = FindingType("not-formed", Section.UPDATE, "No update has completed the bootstrap.")
+
+
+def login_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report the claimed machines that accept no login."""
+    if view.is_being_destroyed:
+        return
+    for row in view.rows:
+        if isinstance(reason := view.observation.facts.get(row.name), str):
+            yield not_inspected(row, reason)
+
+
+def bootstrap_findings(view: ClusterView) -> Iterator[Finding]:
+    """Report what the bootstrap or the adoption has yet to do."""
+    if view.is_being_destroyed:
+        return
+    type_ = UNFINISHED[Operation.ADOPTION] if view.cluster.adopting else NOT_FORMED
+    for name, problem in view.cluster.missing:
+        yield Finding(type_, problem, RUN_UPDATE, name)

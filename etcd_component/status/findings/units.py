@@ -1,0 +1,157 @@
+"""Finds problems of etcd's systemd unit. The remedy depends on the evidence. Pure."""
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.members.divergence import PROBLEM
+from etcd_component.shared.protocol.facts import Facts
+from etcd_component.status.findings.quorum_advice import regain_quorum
+from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.results import Finding, Row
+
+UNIT_DOWN = FindingType(
+    "unit-down",
+    Section.REPAIR,
+    "The unit is not active. A repair is advised only if etcd was stopped (`systemctl start`"
+    " works too), if its files differ, or if it cannot read them or its data. Fix a port in use on"
+    " the node instead, and [start another machine](#advice) if etcd only waits for a quorum.",
+    traits=Trait.OUTAGE | Trait.SYMPTOM,
+    hidden_by=(
+        Condition.FAILED_DISK
+        | Condition.FAILED_PEER_DISK
+        | Condition.MISSING_MOUNT
+        | Condition.LOST_WRITES
+        | Condition.CHANGING_MEMBERSHIP
+    ),
+    needs=("unit",),
+)
+DATA_BROKEN = FindingType(
+    "data-broken",
+    Section.REJOIN,
+    "etcd cannot run with its data.",
+    traits=Trait.OUTAGE | Trait.DATA_LOSS | Trait.MAY_ADVISE_RESTORE,
+    hidden_by=(
+        Condition.FAILED_DISK
+        | Condition.FAILED_PEER_DISK
+        | Condition.MISSING_MOUNT
+        | Condition.LOST_WRITES
+    ),
+    needs=("mounts", "data"),
+)
+RESTART_PENDING = FindingType(
+    "restart-pending",
+    Section.REPAIR,
+    "etcd runs with other files than those on disk.",
+    traits=Trait.FIXED_BY_RESTART,
+    hidden_by=Condition.CHANGING_FILES | Condition.PENDING_RESTART,
+)
+UNIT_DISABLED = FindingType(
+    "unit-disabled",
+    Section.REPAIR,
+    "The unit is not enabled.",
+    hidden_by=Condition.CHANGING_MEMBERSHIP,
+)
+UNIT_NOT_LOADED = FindingType(
+    "unit-not-loaded",
+    Section.REPAIR,
+    "The unit was edited without `daemon-reload`.",
+    hidden_by=Condition.CHANGING_FILES,
+)
+DROP_IN = FindingType("drop-in", Section.OTHER, "A note: a drop-in changes the unit.")
+
+_LACKS_ADDRESS = "cannot assign requested address"
+_ON_THE_NODE = {
+    "address already in use": "stop the program that uses etcd's port (`ss -ltnp` names it)",
+    _LACKS_ADDRESS: "give the machine its address back (`ip address` lists them)",
+}
+"""etcd's errors that no update removes, with their cures."""
+_OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
+"""etcd's errors about a file that a repair writes again. The facts do not show a damaged key."""
+_OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
+"""etcd's errors for data that differs from that of the others, whichever side has lost writes."""
+
+
+def unit_findings(
+    row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
+) -> Iterator[Finding]:
+    """Report a unit that is down, disabled or changed, and an etcd that needs a restart."""
+    crash = facts.crash
+    if facts.stage == "lost" and facts.unit != "active":
+        # It does not start without its data, whatever a repair does.
+        yield Finding(UNIT_DOWN, f"its systemd unit is {facts.unit}", member=row.name)
+    elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
+        problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
+        kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
+        yield rejoin_finding(DATA_BROKEN, problem, row, rows, kept)
+    elif row.is_waiting and (remedy := regain_quorum(row, rows)).steps:
+        problem = "etcd is running, and waits for a quorum"
+        yield Finding(UNIT_DOWN, problem, remedy, row.name)
+    elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
+        yield rejoin_finding(DATA_BROKEN, f"etcd cannot run with its data: {crash}", row, rows)
+    elif facts.unit != "active":
+        yield _unit_down(row, facts, has_drift=has_drift)
+    elif not facts.runs_the_files:
+        yield row.repairable(RESTART_PENDING, "etcd runs with other files than those on disk")
+    if not facts.is_enabled:
+        yield row.repairable(UNIT_DISABLED, "its systemd unit is disabled: no start at boot")
+    if not facts.is_loaded:
+        message = "its systemd unit was edited without `systemctl daemon-reload`"
+        yield row.repairable(UNIT_NOT_LOADED, message)
+    for path in facts.drop_ins:
+        message = f"the drop-in {path} changes the systemd unit"
+        yield Finding(DROP_IN, message, member=row.name, note=True)
+
+
+def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
+    """`has_drift` is whether the files or the binary on the node differ from the stack's."""
+    crash = facts.crash
+    problem = f"its systemd unit is {facts.unit}" + (f": {crash}" if crash else "")
+    if (ending := facts.readings.ending).kind:
+        problem += f" ({ending})"
+    if error := next((error for error in _ON_THE_NODE if error in crash), ""):
+        remedy = Remedy(
+            "{cure}",
+            cure=Manual(Action.OTHER, _ON_THE_NODE[error], row.name),
+            then=_start(row, facts),
+        )
+        if error == _LACKS_ADDRESS:
+            remedy = remedy.otherwise("or, " + NEW_ADDRESS)
+        # An unfinished move or removal may end the error, and the probes may know more.
+        return Finding(
+            UNIT_DOWN,
+            problem,
+            remedy,
+            row.name,
+            explains=() if row.is_changing or row.is_ailing else (row.name,),
+        )
+    # systemd starts an etcd that fails again and again, so one in these states was stopped.
+    is_stopped = not crash and facts.unit in {"inactive", "failed"}
+    # A repair also gives the data back to etcd's user.
+    is_denied = "ermission denied" in crash and bool(
+        row.declared and row.declared.data_dir in crash
+    )
+    if is_stopped or has_drift or is_denied or _OUR_FILES.search(crash):
+        finding = row.repairable(UNIT_DOWN, problem)
+        if line := row.start_command:
+            start = Remedy(
+                "{start} on its node starts it, as does a repair", start=Command(line, row.name)
+            )
+            finding = replace(finding, remedy=finding.remedy.otherwise(start))
+        return finding
+    remedy = Remedy(
+        "its files are those of the stack, and {look}",
+        look=row.unknown_cause,
+        then=_start(row, facts),
+    )
+    return Finding(UNIT_DOWN, problem, remedy, row.name)
+
+
+def _start(row: Row, facts: Facts) -> Command | None:
+    """The step after a cure, if systemd has stopped trying and the member may run."""
+    if facts.unit in {"inactive", "failed"} and row.may_start:
+        return Command(f"systemctl start --no-block {row.unit}", row.name)
+    return None

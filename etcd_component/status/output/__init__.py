@@ -1,0 +1,1 @@
+"""Renders reports as text and JSON, and the summary after an update. Pure."""

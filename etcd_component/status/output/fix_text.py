@@ -1,0 +1,120 @@
+"""The closing "Fix:" of a report, rendered from its steps. Pure."""
+
+import re
+import textwrap
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import groupby
+from urllib.parse import urlsplit
+
+from etcd_component.advice.remedy import Change, Command, Edit, Manual, Step
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, capitalised, either, render
+from etcd_component.model.words import join_words
+from etcd_component.status.collect.desired import DesiredCluster
+
+_Instruction = tuple[str, list[str]]
+"""A sentence without its last sign, and the lines to copy, which are never wrapped."""
+_VERBS = {
+    Change.SET: "set",
+    Change.RAISE: "raise",
+    Change.DELETE: "delete",
+    Change.REVERT: "undo the change of",
+}
+_MAX_INLINE = 40
+"""A longer command gets its own line."""
+_NO_BREAK = "\N{NO-BREAK SPACE}"
+
+
+def lines(
+    steps: Sequence[Step], cluster: DesiredCluster, width: int, title: str = "Fix"
+) -> Iterator[str]:
+    """One sentence, or a numbered list; nothing without steps."""
+    instructions = [_instruction(list(group), cluster) for _, group in groupby(steps, _group)]
+    match instructions:
+        case []:
+            return
+        case [(edit, block), (then, [])] if isinstance(steps[0], Edit):
+            instructions = [(edit + ", then " + then, block)]
+    yield ""
+    if len(instructions) == 1:
+        ((words, block),) = instructions
+        yield from _wrapped(f"{title}: ", words + (":" if block else "."), cluster.terms, width)
+        yield from ["", *(f"    {render(line, cluster.terms)}" for line in block)] if block else ()
+        return
+    yield f"{title}:"
+    for number, (words, block) in enumerate(instructions, 1):
+        sentence = capitalised(words) + (":" if block else ".")
+        yield from _wrapped(f"  {number}. ", sentence, cluster.terms, width)
+        yield from (f"       {render(line, cluster.terms)}" for line in block)
+
+
+def host_line(edit: Edit, cluster: DesiredCluster) -> str:
+    """The line of the inventory that sets a value on a host."""
+    seq, address = edit.instance.rpartition("-")[2], _address(edit.instance, cluster)
+    host = f'"{address}"' if ":" in address else address
+    number = "" if edit.parameter == "etcd_seq" else Terms.INVENTORY.setting("etcd_seq", seq) + ", "
+    return either(
+        f"{host}: {{ {number}{edit.render(Terms.INVENTORY)} }}",
+        Text(
+            "{edit} on the node with {etcd_seq:{seq}} ({address})",
+            edit=edit,
+            seq=seq,
+            address=address,
+        ),
+    )
+
+
+def _group(step: Step) -> object:
+    """Neighbours with the same value are one instruction: edits, or one step on several nodes."""
+    if isinstance(step, Edit) and not isinstance(step.value, Change):
+        return Edit
+    return replace(step, instance=""), bool(step.instance)
+
+
+def _instruction(steps: Sequence[Step], cluster: DesiredCluster) -> _Instruction:
+    step = steps[0]
+    nodes = join_words([_node(each.instance, cluster) for each in steps if each.instance])
+    if isinstance(step, Manual):
+        is_placed = all(each.instance in step.words for each in steps)
+        return step.words if is_placed else f"on {nodes}, " + step.words, []
+    if isinstance(step, Command):
+        if nodes:
+            return f"run this as root on {nodes}", [step.line]
+        is_long = len(step.line) > _MAX_INLINE
+        return ("run this", [step.line]) if is_long else (f"run `{step.line}`", [])
+    if isinstance(step.value, Change):
+        verb, where = _VERBS[step.value], nodes and f" for {nodes}"
+        return Text(
+            "{verb} {edit}{where} in the {inventory}", verb=verb, edit=step, where=where
+        ), []
+    edits = [each for each in steps if isinstance(each, Edit)]
+    block = [
+        host_line(each, cluster) if each.instance else each.render(cluster.terms) for each in edits
+    ]
+    kept = ", beside its other fields" if isinstance(step.value, dict) else ""
+    return Text("set this in the {inventory}{kept}", kept=kept), block
+
+
+def _node(name: str, cluster: DesiredCluster) -> str:
+    address = _address(name, cluster)
+    return f"{name} ({address})" if address else name
+
+
+def _address(name: str, cluster: DesiredCluster) -> str:
+    url = next((each.client_url for each in cluster.members if each.name == name), "")
+    return urlsplit(url).hostname or ""
+
+
+def _wrapped(label: str, sentence: str, terms: Terms, width: int) -> Iterator[str]:
+    """A command in backticks stays on one line, so that it can be copied."""
+    text = re.sub("`[^`]*`", lambda code: code[0].replace(" ", _NO_BREAK), render(sentence, terms))
+    wrapped = textwrap.wrap(
+        text,
+        width,
+        initial_indent=label,
+        subsequent_indent=" " * len(label),
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+    return (line.replace(_NO_BREAK, " ") for line in wrapped)

@@ -1,0 +1,350 @@
+"""Reports as text and as JSON. Pure; neither holds a secret."""
+
+import textwrap
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import asdict, replace
+from datetime import UTC, datetime
+from itertools import compress
+from typing import Any
+
+from etcd_component.advice.remedy import Change, Command, Edit, Step
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
+from etcd_component.model import deprecated
+from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import Trait
+from etcd_component.shared.io.printable import printable
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.values.sizes import described_size as size
+from etcd_component.shared.values.times import utc
+from etcd_component.status.findings import defrag, split_brain
+from etcd_component.status.findings.backups import unseen_voters
+from etcd_component.status.findings.restores import TWO_CLUSTERS
+from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.output import fix_text, zones
+from etcd_component.status.results import ExitStatus, Finding, Report, Row
+from etcd_component.status.triage import fix
+
+_COLUMNS = (
+    "member",
+    "address",
+    "role",
+    "version",
+    "health",
+    "index",
+    "lag",
+    "db size",
+    "in use",
+    "quota",
+    "cert expires",
+)
+_RIGHT_ALIGNED = {"index", "lag", "db size", "in use", "quota"}
+_DISPENSABLE = ("index", "cert expires", "in use", "lag")
+"""The columns that a narrow terminal omits, in this order."""
+_WIDE = 100
+_MAX_HEALTH = 16
+_COLOURS = {ExitStatus.HEALTHY: "1;32", ExitStatus.FINDINGS: "1;33", ExitStatus.NO_QUORUM: "1;31"}
+
+
+def as_text(
+    reports: Iterable[Report], *, width: int, colour: bool, is_terminal: bool = False
+) -> str:
+    """One paragraph, table and list of findings for each cluster.
+
+    Only a terminal gets fewer columns, because a script may read them by position.
+    """
+    paragraphs = []
+    for report in reports:
+        first, *rest = map(
+            printable, _cluster_lines(report, width, width if is_terminal else _WIDE)
+        )
+        if colour:
+            first = f"\x1b[{_COLOURS[report.exit]}m{first}\x1b[0m"
+        paragraphs.append("".join(f"{line}\n" for line in (first, *rest)))
+    return "\n".join(paragraphs)
+
+
+def _backup_lines(report: Report, width: int) -> Iterator[str]:
+    unseen = unseen_voters(report.rows)
+    none = "unknown" if unseen else "none"
+    for backup in report.backups:
+        taken, verified = (utc(time) if time else none for time in (backup.taken, backup.verified))
+        parts = f"newest backup in {backup.target}: {taken},", f"newest verified one: {verified}"
+        line = " ".join(parts)
+        yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
+    if report.backups and unseen:
+        yield from textwrap.wrap(f"backups of {', '.join(unseen)}: unknown", width)
+
+
+def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str]:
+    yield f"{report.cluster.name}: {verdict(report)}"
+    yield from textwrap.wrap(_summary(report), width, subsequent_indent="  ")
+    yield from zones.lines(report)
+    yield from _backup_lines(report, width)
+    if newest := defrag.newest(report.rows):
+        name, timer = newest
+        last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
+        yield f"last defragmentation: {last if timer.finished else 'none'}"
+    yield ""
+    yield from _fitting_table([_cells(row) for row in report.rows], table_width)
+    yield ""
+    if not report.findings:
+        yield "No drift."
+    for finding in _without_repeats(report.findings):
+        yield from _finding_lines(finding, report.cluster.terms, width)
+    yield from fix_text.lines(fix.steps_of(report), report.cluster, width)
+    for side in report.sides:
+        title = f"To keep {join_words(side.names)}"
+        yield from fix_text.lines(fix.steps_for(side, report), report.cluster, width, title)
+
+
+def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Merge the equal findings of several members, if their type asks for that."""
+    for finding in findings:
+        if Trait.PRINTED_ONCE not in finding.type.traits:
+            yield finding
+            continue
+        members = [
+            each.member for each in findings if replace(each, member=finding.member) == finding
+        ]
+        if finding.member == members[0]:
+            yield replace(finding, member=", ".join(members))
+
+
+def verdict(report: Report) -> str:
+    """The first line about a cluster: its health, voters, and how many more may fail."""
+    if report.cluster.missing and Operation.DESTROY in report.situation.under_way:
+        return "DESTROY UNFINISHED. The state no longer has a certificate to query its members"
+    if report.cluster.missing and report.cluster.adopting:
+        return "ADOPTION UNFINISHED. `etcd-cluster inspect` shows the health of its members"
+    if report.cluster.missing:
+        return "NOT FORMED. No `pulumi up` has completed the bootstrap"
+    if report.sides:
+        return f"SPLIT BRAIN. The members form {len(report.sides)} sides that may each have writes"
+    types = {finding.type for finding in report.findings}
+    if TWO_CLUSTERS in types:
+        return "TWO CLUSTERS. Members from before a restore take writes too"
+    if UNFINISHED[Operation.RESTORE] in types:
+        return f"RESTORE UNFINISHED. {_health(report)}"
+    problems = {finding.type for finding in report.findings if not finding.note}
+    unfinished = [operation.noun for operation in Operation if UNFINISHED[operation] in problems]
+    return _health(report) + (f"; unfinished: {', '.join(unfinished)}" if unfinished else "")
+
+
+def _health(report: Report) -> str:
+    if all(row.observed.error for row in report.rows):
+        return "NO ANSWER. No member is reachable from here; the quorum is unknown"
+    voters = f"{report.voters} voter{'' if report.voters == 1 else 's'}"
+    count = f"{report.healthy_voters} of {voters} healthy (quorum {report.quorum})"
+    if not report.has_quorum:
+        return f"NO QUORUM. {count}; writes fail"
+    if report.healthy_voters < report.quorum:
+        return f"serving. {count} as seen from here; check from another machine"
+    if report.healthy_voters < report.voters:
+        word = "degraded" if report.fault_tolerance else "DEGRADED"
+        return f"{word}. {count}; {report.fault_tolerance or 'no'} more may fail"
+    word = "healthy" if report.exit == ExitStatus.HEALTHY else "needs attention"
+    return f"{word}. {count}; {report.fault_tolerance or 'none'} may fail"
+
+
+def _summary(report: Report) -> str:
+    version = report.cluster_version or "unknown"
+    leaders = [row.name for row in report.rows if row.observed.is_leader]
+    leader = f"leader{'s' if leaders[1:] else ''} {join_words(leaders)}" if leaders else "no leader"
+    alarms = f"alarms: {', '.join(report.alarms)}" if report.alarms else "no alarms"
+    if not report.has_quorum and not report.alarms:
+        alarms = "alarms unknown"
+    return f"cluster version {version}, {leader}, {alarms}"
+
+
+def _cells(row: Row) -> tuple[str, ...]:
+    status = row.observed
+    if status.error:
+        return (row.name, row.observed.address, row.observed.role, status.error)
+    return (
+        row.name,
+        row.observed.address,
+        row.observed.role,
+        status.version,
+        _shortened(row.observed.health, _MAX_HEALTH),
+        str(status.index),
+        "" if row.lag is None else str(row.lag),
+        size(status.size),
+        size(status.in_use),
+        size(status.quota),
+        datetime.fromtimestamp(status.expires, UTC).date().isoformat(),
+    )
+
+
+def _shortened(text: str, length: int) -> str:
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
+def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
+    for count in range(len(_DISPENSABLE) + 1):
+        shown = [column not in _DISPENSABLE[:count] for column in _COLUMNS]
+        lines = list(_table([tuple(compress(row, shown)) for row in (_COLUMNS, *rows)]))
+        if width >= _WIDE or max(map(len, lines)) <= width:
+            break
+    return lines
+
+
+def _table(rows: Sequence[Sequence[str]]) -> Iterator[str]:
+    """Aligned columns. The last cell of a shorter row spans the remaining columns."""
+    columns = rows[0]
+    widths = [
+        max(len(row[index]) for row in rows if index < len(row) - 1 or len(row) == len(columns))
+        for index in range(len(columns))
+    ]
+    for row in rows:
+        cells = [
+            cell.rjust(width) if column in _RIGHT_ALIGNED else cell.ljust(width)
+            for column, cell, width in zip(columns, row, widths, strict=False)
+        ]
+        if len(row) < len(columns):
+            width = sum(widths[len(row) - 1 :]) + 2 * (len(columns) - len(row))
+            cells[-1] = _shortened(row[-1], width)
+        yield f"  {'  '.join(cells)}".rstrip()
+
+
+def _finding_lines(finding: Finding, terms: Terms, width: int) -> Iterator[str]:
+    sign = "-" if finding.note else "!"
+    yield from textwrap.wrap(
+        f"{sign} {render(finding.line, terms)}",
+        width,
+        subsequent_indent="  ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+    yield from (f"      {line}" for line in finding.diff)
+
+
+def edits(report: Report) -> Iterator[str]:
+    """The lines of the inventory, one for each host, that fix what a raised number fixes."""
+    return (fix_text.host_line(edit, report.cluster) for edit in fix.counters(report.findings))
+
+
+def as_json(stack: str, reports: Sequence[Report]) -> dict[str, Any]:
+    """The reports as JSON, with the keys that docs/reference/status.md lists."""
+    return {
+        "stack": stack,
+        "exit": max(int(report.exit) for report in reports),
+        "clusters": [
+            (deprecated.status if report.cluster.former_outputs else dict)(_cluster_json(report))
+            for report in reports
+        ],
+    }
+
+
+def _cluster_json(report: Report) -> dict[str, Any]:
+    return {
+        "cluster": report.cluster.name,
+        "verdict": verdict(report),
+        "exit": int(report.exit),
+        "has_quorum": report.has_quorum,
+        "voters": report.voters,
+        "healthy_voters": report.healthy_voters,
+        "quorum": report.quorum,
+        "fault_tolerance": report.fault_tolerance,
+        "cluster_version": report.cluster_version,
+        "leader": report.leader,
+        **_zones_json(report),
+        "alarms": list(report.alarms),
+        "under_way": sorted(operation.value for operation in report.situation.under_way),
+        "troubles": sorted(trouble.value for trouble in report.situation.troubles),
+        "backups": [
+            {
+                "target": backup.target,
+                "taken": _iso(backup.taken),
+                "verified": _iso(backup.verified),
+                "error": backup.error,
+                "unknown": unseen_voters(report.rows),
+            }
+            for backup in report.backups
+        ],
+        "defrag": _defrag_json(report),
+        "members": [_member_json(report, row) for row in report.rows],
+        "findings": [
+            {
+                "key": finding.key,
+                "member": finding.member,
+                "message": render(finding.message, report.cluster.terms),
+                "diff": list(finding.diff),
+                "remedy": finding.kind.value,
+                "note": finding.note,
+                "steps": [_step_json(step) for step in finding.steps],
+            }
+            for finding in report.findings
+        ],
+        "edits": list(edits(report)),
+        "fix": [_step_json(step) for step in fix.steps_of(report)],
+        "sides": [
+            {
+                "members": side.names,
+                "has_quorum": split_brain.serves(side, report.rows),
+                "revision": split_brain.revision(side, report.rows) or None,
+                "steps": [_step_json(step) for step in fix.steps_for(side, report)],
+            }
+            for side in report.sides
+        ],
+    }
+
+
+def _zones_json(report: Report) -> dict[str, Any]:
+    if not report.cluster.zones:
+        return {}
+    found = [asdict(each) for each in zones.health(report)]
+    return {"zones": found, "leader_zone": report.cluster.zones.leader}
+
+
+def _step_json(step: Step) -> dict[str, Any]:
+    details: dict[str, Any]
+    if isinstance(step, Edit):
+        change = step.value.value if isinstance(step.value, Change) else "set"
+        value = None if isinstance(step.value, Change) else step.value
+        details = {"kind": "edit", "parameter": step.parameter, "change": change, "value": value}
+    elif isinstance(step, Command):
+        details = {"kind": "command", "line": step.line}
+    else:
+        details = {"kind": "manual", "action": step.action.value, "words": step.words}
+    return details | {"instance": step.instance}
+
+
+def _defrag_json(report: Report) -> dict[str, Any] | None:
+    if not (newest := defrag.newest(report.rows)):
+        return None
+    name, timer = newest
+    member = name if timer.finished else None
+    return {"member": member, "finished": _iso(timer.finished), "reclaimed": timer.reclaimed}
+
+
+def _iso(seconds: float) -> str | None:
+    """None for 0."""
+    return datetime.fromtimestamp(seconds, UTC).isoformat() if seconds else None
+
+
+def _member_json(report: Report, row: Row) -> dict[str, Any]:
+    status, placed = row.observed, report.cluster.zones
+    unreachable = bool(status.error)
+    problems = [each for each in report.findings if each.member == row.name and not each.note]
+    return {
+        "instance": row.name,
+        "address": row.observed.address,
+        "id": str(status.id or ""),
+        "declared": row.declared is not None,
+        "listed": row.observed.listed is not None,
+        "inspected": row.facts is not None,
+        "role": row.observed.role,
+        **({"zone": placed.by_instance.get(row.name)} if placed else {}),
+        "healthy": row.observed.healthy,
+        "health": row.observed.health,
+        "version": status.version,
+        "raft_index": None if unreachable else status.index,
+        "raft_applied": None if unreachable else status.applied,
+        "lag": row.lag,
+        "db_size": None if unreachable else status.size,
+        "db_in_use": None if unreachable else status.in_use,
+        "quota": None if unreachable else status.quota,
+        "certificate_expires": _iso(status.expires),
+        "findings": sorted({problem.key for problem in problems}),
+    }

@@ -1,0 +1,81 @@
+"""Hides the findings that a fault explains, by their types' `hidden_by` and `needs`. Pure."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
+from etcd_component.shared.diagnosis.disks import DISK_ERRORS
+from etcd_component.shared.diagnosis.finding_type import Condition, Trait
+from etcd_component.status.findings.lost_writes import crashed_leaders, members_ahead
+from etcd_component.status.findings.mounts import mount_first
+from etcd_component.status.findings.units import UNIT_DOWN
+from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
+
+
+def hide_by_lost_writes(view: ClusterView) -> Iterator[Finding]:
+    """Omit the crashes that follow from a member with writes which the others lost."""
+    affected = {*members_ahead(view.rows), *crashed_leaders(view.rows)}
+    for finding in view.findings:
+        if not (finding.member in affected and Condition.LOST_WRITES in finding.type.hidden_by):
+            yield finding
+
+
+def hide_by_failed_disks(view: ClusterView) -> Iterator[Finding]:
+    """Omit what a failed disk explains, and repairs, which would have to write to that disk."""
+    failed = {each.member for each in view.findings if Trait.DISK_FAILURE in each.type.traits}
+    is_stalled = bool(failed) and not any(row.observed.healthy for row in view.rows)
+    affected = {
+        Condition.FAILED_DISK: failed,
+        Condition.FAILED_PEER_DISK: {
+            row.name for row in view.rows if is_stalled and _only_waits(row)
+        },
+        Condition.UNREADABLE_DISK: {
+            each.member for each in view.findings if each.type is DISK_ERRORS
+        },
+    }
+    for finding in view.findings:
+        if any(
+            finding.member in affected[each] for each in affected if each in finding.type.hidden_by
+        ):
+            continue
+        if not (finding.member in failed and _needs_disk_for(finding, RemedyKind.REPAIR)):
+            yield finding
+
+
+def _only_waits(row: Row) -> bool:
+    return row.is_waiting or (row.facts is not None and row.facts.unit == "active")
+
+
+def _needs_disk_for(finding: Finding, *cures: RemedyKind) -> bool:
+    return finding.kind in cures and Trait.INDEPENDENT_OF_DISK not in finding.type.traits
+
+
+def hide_by_missing_mounts(view: ClusterView) -> Iterator[Finding]:
+    """Omit what a missing disk explains, and advise no restore while such disks have the data."""
+    missing = {row.name for row in view.rows if row.facts and row.facts.missing_disk}
+    voters = [row.name for row in view.rows if row.observed.is_voter and row.name in missing]
+    has_quorum = any(row.observed.healthy for row in view.rows)
+    for finding in view.findings:
+        if finding.member in missing:
+            is_moot = _needs_disk_for(finding, RemedyKind.REPAIR, RemedyKind.REJOIN)
+            if not (is_moot or Condition.MISSING_MOUNT in finding.type.hidden_by):
+                yield finding
+        elif voters and not has_quorum and Trait.MAY_ADVISE_RESTORE in finding.type.traits:
+            rejoin = finding.remedy if finding.kind is RemedyKind.REJOIN else NO_REMEDY
+            yield replace(finding, remedy=Remedy("{mount}", mount=mount_first(voters), then=rejoin))
+        else:
+            yield finding
+
+
+def hide_by_failed_probes(view: ClusterView) -> Iterator[Finding]:
+    """Omit findings that rest on a default value, because their probe was late or has failed."""
+    unknown = {row.name: row.facts.readings.unknown for row in view.rows if row.facts}
+    for finding in view.findings:
+        probes = {each.probe for each in unknown.get(finding.member, ())}
+        if probes.intersection(finding.type.needs):
+            continue
+        if finding.type is UNIT_DOWN and "journal" in probes:
+            words = f"see `systemctl status` on {finding.member} for why etcd is down"
+            yield replace(finding, remedy=by_hand(Action.LOOK, words, finding.member))
+        else:
+            yield finding

@@ -1,0 +1,73 @@
+"""Hides the findings that a restore or a half-done operation explains. Pure."""
+
+from collections.abc import Iterator
+
+from etcd_component.shared.diagnosis.finding_type import Condition, Trait
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.findings.nodes import DATA_LOST
+from etcd_component.status.findings.restores import former_cluster, missed_restore
+from etcd_component.status.findings.units import UNIT_DOWN
+from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
+
+_REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
+
+
+def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
+    """Omit what a restore causes or is about to fix, and the members that have missed one."""
+    if view.cluster.restoring:
+        yield from (
+            finding
+            for finding in view.findings
+            if finding.kind not in {RemedyKind.REPAIR, RemedyKind.REJOIN}
+            and Condition.RESTORE not in finding.type.hidden_by
+        )
+        return
+    missed = missed_restore(view.observation)
+    # With declared members on both sides, the member list may be that of the former cluster.
+    if not (missed and any(former_cluster(view.observation, missed))):
+        yield from (finding for finding in view.findings if finding.member not in missed)
+
+
+def hide_by_unfinished(view: ClusterView) -> Iterator[Finding]:
+    """Omit the drift that a half-done operation explains."""
+    recorded = view.cluster.situation.under_way
+    by_name = {row.name: row for row in view.rows}
+    for finding in view.findings:
+        if not _is_explained(finding, by_name.get(finding.member), recorded, view.rows):
+            yield finding
+
+
+def _is_explained(
+    finding: Finding, row: Row | None, recorded: frozenset[Operation], rows: tuple[Row, ...]
+) -> bool:
+    if row is None or row.declared is None:
+        return False
+    if any(each.is_handed_back for each in rows):
+        if row.has_lost_agent:
+            return finding.kind is not RemedyKind.MANUAL or Trait.DATA_LOSS in finding.type.traits
+        if Condition.HAND_BACK in finding.type.hidden_by:
+            return True
+    if row.is_changing and not recorded.isdisjoint(_REMOVALS):
+        is_advice_to_reinstall = row.is_bare and finding.kind is not RemedyKind.MANUAL
+        if (
+            Condition.REMOVAL in finding.type.hidden_by
+            or is_advice_to_reinstall
+            or not row.declared.is_installed
+        ):
+            return True
+    # On a bare node, the steps that the state has as done would not run again.
+    return bool(recorded) and not row.is_bare and _is_of_update(finding, row, recorded)
+
+
+def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
+    if Condition.UPDATE in finding.type.hidden_by:
+        return True
+    if finding.type is UNIT_DOWN and row.facts and row.facts.crash and row.facts.data == "whole":
+        return False
+    if finding.type is DATA_LOST and finding.kind is RemedyKind.MANUAL and finding.steps:
+        return False  # No rejoin can cure it now.
+    if Condition.CHANGING_MEMBERSHIP in finding.type.hidden_by:
+        # A destroy stops no member before it uninstalls it.
+        return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)
+    files = row.declared.files if row.declared else None
+    return Condition.CHANGING_FILES in finding.type.hidden_by and not (files and files.rolled_out)

@@ -1,0 +1,157 @@
+"""Chooses the steps that close a report: those for the problem to deal with first. Pure."""
+
+import shlex
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
+from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
+from etcd_component.shared.diagnosis.network_causes import CUT_OFF
+from etcd_component.shared.members.sides import Side
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.findings.no_answer import NO_ANSWER, NOT_INSPECTED
+from etcd_component.status.findings.split_brain import steps_to_keep
+from etcd_component.status.results import Finding, RemedyKind, Report
+
+
+def steps_of(report: Report) -> tuple[Step, ...]:
+    """What to do now, in order; empty if there is nothing to do."""
+    problems = [each for each in report.findings if not each.note and each.own_steps]
+    if problems:
+        steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
+        steps = [*_checks_before(steps, report), *steps]
+    elif other_ways := [each.alternative.steps for each in report.findings if each.alternative]:
+        steps = list(other_ways[0])
+    else:
+        steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
+    return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
+
+
+def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
+    """What to do once this side of a split brain is chosen, in order."""
+    steps = steps_to_keep(side, report)
+    return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
+
+
+def _urgency(finding: Finding, report: Report) -> Urgency:
+    has_cure = bool(finding.steps)
+    if finding.is_held_back:
+        # A repair would start a stopped member too, but its update may be refused after that.
+        if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
+            return Urgency.UNFINISHED
+        return Urgency.OBSTACLE if has_cure else Urgency.UNEXPLAINED
+    # Drift may be why a member fails, so it is repaired before anything is investigated.
+    unhealthy = {row.name for row in report.rows if not row.observed.healthy}
+    is_outage = Trait.OUTAGE in finding.type.traits or (
+        finding.member in unhealthy and finding.kind is RemedyKind.REPAIR
+    )
+    if (
+        finding.type is CUT_OFF
+        and not finding.trouble
+        and Operation.MOVE in report.situation.under_way
+    ):
+        return Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
+    is_silent = finding.type is NO_ANSWER and has_cure and _is_silent(finding.member, report)
+    present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
+    applies = {
+        Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
+        Urgency.CAUSE: finding.is_cause,
+        Urgency.SILENT_MACHINE: is_silent,
+        Urgency.OUTAGE: is_outage and has_cure,
+        Urgency.UNEXPLAINED_OUTAGE: is_outage,
+        Urgency.OTHER: has_cure,
+    }
+    return min([finding.type.urgency, *(urgency for urgency in applies if applies[urgency])])
+
+
+def _is_on_node(step: Step) -> bool:
+    return isinstance(step, Command) and bool(step.instance)
+
+
+def _is_silent(member: str, report: Report) -> bool:
+    """Whether SSH has failed too. During a move, it may have tried the former address."""
+    has_failed = any(
+        each.type is NOT_INSPECTED and each.member == member for each in report.findings
+    )
+    return has_failed and Operation.MOVE not in report.situation.under_way
+
+
+def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
+    """The steps for one problem, and for the others that can be fixed along with it."""
+    if _is_unexplained(first):
+        # Without a known cause, the fault may be on any of the members that do not serve.
+        return _unique(
+            step for each in filter(_is_unexplained, problems) for step in each.own_steps
+        )
+    if first.kind is RemedyKind.MANUAL:
+        alike = [each for each in problems if _shape(each) == _shape(first)]
+        # Step by step, so that one update follows all edits.
+        stages = zip(*(each.own_steps for each in alike), strict=True)
+        return [step for stage in stages for step in _unique(stage)]
+    by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
+    checks = (step for each in by_update for step in each.own_steps if isinstance(step, Manual))
+    return [*_unique(checks), *counters(by_update), UP]
+
+
+def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
+    """An update or a defragmentation fails at a node without a login, or without a ready etcd."""
+    if UP not in steps and DEFRAG not in steps:
+        return []
+    edited = {step.instance for step in steps if isinstance(step, Edit)}
+    is_on_all = not edited or "" in edited or bool(report.situation.under_way)
+    return _unique(
+        step
+        for each in report.findings
+        if each.type is NOT_INSPECTED or (_is_unexplained(each) and not edited)
+        if is_on_all or each.member in edited
+        for step in each.own_steps
+    )
+
+
+def _is_unexplained(finding: Finding) -> bool:
+    return Trait.OUTAGE in finding.type.traits and not (finding.steps or finding.is_cause)
+
+
+def _shape(finding: Finding) -> tuple[FindingType, list[Action | type]]:
+    return finding.type, [
+        step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
+    ]
+
+
+def _unique(steps: Iterable[Step]) -> list[Step]:
+    """An edit may have a dictionary as its value, so steps cannot be hashed."""
+    listed = list(steps)
+    return [step for index, step in enumerate(listed) if step not in listed[:index]]
+
+
+def counters(findings: Iterable[Finding]) -> list[Edit]:
+    """The raised counters that the findings ask for, at most one for each host."""
+    edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
+    # A rejoin installs all files again, so it replaces a repair.
+    raised = {
+        edit.instance: edit
+        for parameter in ("etcd_repair", "etcd_rejoin")
+        for edit in edits
+        if edit.parameter == parameter and edit.instance
+    }
+    return sorted(raised.values(), key=lambda edit: int(edit.instance.rpartition("-")[2]))
+
+
+def _runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
+    """A command for this machine with all that it needs to reach this cluster and no other."""
+    if not isinstance(step, Command) or step.instance:
+        return step
+    program, command, *rest = step.line.split(" ")
+    named = [shlex.quote(stack)] if stack else []
+    only = ["--cluster", cluster.name] if cluster.shares_stack else []
+    words = [step.line]
+    if program == "pulumi" and stack:
+        words += ["--stack", *named]
+    elif program == "etcd-cluster":
+        words = [program, command, *named, *rest]
+        words += only if command in {"defrag", "backup"} else []
+    elif program == "etcdctl":
+        login = " ".join(["etcd-cluster etcdctl", *named, *only])
+        words = [f'eval "$({login})" &&', step.line]
+    return replace(step, line=" ".join(words))

@@ -1,0 +1,51 @@
+"""Runs the stages of `FINDERS`, and the filters between them. Pure."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from etcd_component.status.findings.finders import FINDERS, Stage
+from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.triage.explained_by_fault import (
+    hide_by_failed_disks,
+    hide_by_failed_probes,
+    hide_by_lost_writes,
+    hide_by_missing_mounts,
+)
+from etcd_component.status.triage.explained_by_operation import hide_by_restore, hide_by_unfinished
+from etcd_component.status.triage.refused_edits import refusal_first
+from etcd_component.status.triage.situation import admitted
+from etcd_component.status.triage.symptoms import causes_first, defer_to_split_brain
+
+
+def findings_of(view: ClusterView) -> tuple[Finding, ...]:
+    """Return the findings of a report in their order, each with advice that works now."""
+    if view.cluster.missing:
+        view = _find(view, Stage.UNFORMED)
+    else:
+        view = _find(view, Stage.HEALTH)
+        view = _filter(
+            view,
+            hide_by_lost_writes,
+            hide_by_failed_disks,
+            hide_by_missing_mounts,
+            hide_by_failed_probes,
+            hide_by_restore,
+        )
+        view = _find(view, Stage.RESTORE)
+    if view.is_being_destroyed or not view.cluster.missing:
+        view = _filter(view, hide_by_unfinished)
+        view = _find(view, Stage.UNFINISHED)
+    view = _filter(view, causes_first, admitted, refusal_first, defer_to_split_brain)
+    return _find(view, Stage.SPLIT_BRAIN).findings
+
+
+def _find(view: ClusterView, stage: Stage) -> ClusterView:
+    """Put the findings of a stage before those of the earlier stages, which they may explain."""
+    found = (finding for finder in FINDERS[stage] for finding in finder(view))
+    return replace(view, findings=(*found, *view.findings))
+
+
+def _filter(view: ClusterView, *filters: Callable[[ClusterView], Iterable[Finding]]) -> ClusterView:
+    for apply in filters:
+        view = replace(view, findings=tuple(apply(view)))
+    return view

@@ -1,0 +1,188 @@
+"""The situation of an observed cluster, and the advice that the table admits in it. Pure."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.model import quorum
+from etcd_component.model.words import join_words
+from etcd_component.shared.diagnosis.finding_type import Trait
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import (
+    Operation,
+    Situation,
+    Trouble,
+    quorum_troubles,
+)
+from etcd_component.status.findings.causes import diagnosed
+from etcd_component.status.findings.lost_writes import crashed_leaders
+from etcd_component.status.findings.mounts import mount_first
+from etcd_component.status.findings.nodes import NOT_FINISHED
+from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind, Row
+from etcd_component.status.triage.explained_by_fault import hide_by_missing_mounts
+from etcd_component.status.triage.symptoms import SEE_CAUSE
+
+_FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_DISK})
+
+
+def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
+    """What the state and the nodes show to be under way, and what ails the cluster."""
+    recorded = observation.cluster.situation
+    troubles = set(_of_quorum(rows, lambda row: row.is_up))
+    causes = ClusterView(observation, rows, findings=tuple(diagnosed(rows)))
+    troubles |= {
+        each.trouble for each in hide_by_missing_mounts(causes) if each.is_cause and each.trouble
+    }
+    if any(alarm.kind == NOSPACE for alarm in observation.status.alarms):
+        # Only a compaction tells live data from history.
+        troubles.add(Trouble.NOSPACE_HISTORY)
+    if any(facts.has_full_disk for facts in observation.inspected.values()):
+        troubles.add(Trouble.DISK_FULL)
+    handed_back = {Operation.HAND_BACK for row in rows if row.is_handed_back}
+    return Situation(
+        recorded.under_way.union(*(row.under_way for row in rows)),
+        frozenset(troubles),
+        recorded.irreversible | handed_back,
+    )
+
+
+def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
+    if not any(row.observed.reached or row.facts for row in rows):
+        return frozenset()  # The fault may be on this side.
+    voters = [row for row in rows if row.observed.is_voter]
+    # These serve again as soon as a rejoin has stopped the member that crashes them.
+    crashed = crashed_leaders(rows)
+    up = sum(is_up(row) or row.name in crashed for row in voters)
+    if any(row.observed.healthy for row in voters):
+        up = max(up, quorum(len(voters)))
+    return quorum_troubles(len(voters), up)
+
+
+def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
+    """The table's ruling on the first step of a remedy."""
+    asked = table.asked_by(remedy)
+    if asked is not Operation.CONTINUE:
+        return table.decide(situation, asked) if asked else table.Ruling()
+    # The update itself brings back the members that it has stopped, and those that wait for others.
+    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
+    has_quorum = any(row.observed.healthy for row in rows)
+    troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
+    cures = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
+    ruling = table.decide(replace(situation, troubles=troubles), asked, cures)
+    # The remedy has to work while they are down.
+    return table.decide(situation, asked, cures) if ruling.is_refused else ruling
+
+
+def _comes_back(row: Row, *, has_quorum: bool) -> bool:
+    """A member that was ready and has lost the quorum of the others has a trouble of its own."""
+    is_running = row.facts is not None and row.facts.unit == "active"
+    if row.is_ailing or (is_running and has_quorum and not row.is_changing):
+        return False
+    return row.is_waiting or _is_stopped(row)
+
+
+def _is_stopped(row: Row) -> bool:
+    """Whether its etcd is only stopped, and an unfinished update has yet to start it."""
+    files = row.declared.files if row.declared else None
+    is_sound = row.facts is not None and row.facts.stage == "joined" and not row.facts.crash
+    return is_sound and files is not None and not files.rolled_out
+
+
+def admitted(view: ClusterView) -> Iterator[Finding]:
+    """Replace advice that the table does not admit now with the table's own remedy."""
+    situation, rows, findings = view.situation, view.rows, list(view.findings)
+    rulings = [_ruling_for(each, situation, rows, findings) for each in findings]
+    curable = [
+        each
+        for each, ruling in zip(findings, rulings, strict=True)
+        if each.own_steps and not ruling.is_refused
+    ]
+    said: set[Remedy] = set()
+    for finding, ruling in zip(findings, rulings, strict=True):
+        if not ruling.is_refused:
+            yield finding
+            continue
+        is_repeated = ruling.remedy in said
+        said.add(ruling.remedy)
+        if is_repeated and finding.type is NOT_FINISHED:
+            continue  # The finding about the whole update has said it.
+        first, *others = ruling.ways
+        if (exact := _by_evidence(first, rows, curable)) is not None:
+            first, others = exact, []
+        blocked = Text(
+            "by the rule {rule}, that cannot be fixed while {reason}",
+            rule=ruling.rule,
+            reason=ruling.reason,
+        )
+        if is_repeated:
+            remedy = Remedy("{blocked}", blocked=blocked, first=first)
+        else:
+            remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
+            remedy = remedy.otherwise(*("or " + way for way in others))
+        # The alternative is an update too, which would meet the same cause.
+        alternative = NO_REMEDY if first is SEE_CAUSE else finding.alternative
+        yield replace(
+            finding, remedy=remedy.as_partial(), alternative=alternative, is_held_back=True
+        )
+
+
+def _ruling_for(
+    finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
+) -> table.Ruling:
+    # A trouble does not hold back its own cure.
+    situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
+    match finding.steps:
+        case (Command(line), *_) if line.startswith("etcdctl "):
+            return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.
+        case (Edit(), then, *_) if not (finding.is_cause or table.asked_by(finding.remedy)):
+            # The table has no rule for this edit, but for the update that applies it.
+            return ruling_on(Remedy("", then=then), situation, rows)
+    ruling = ruling_on(finding.remedy, situation, rows)
+    if ruling.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:
+        return ruling
+    # The same update first brings back the members that it repairs or lets rejoin.
+    back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
+    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
+    troubles |= _of_quorum(rows, lambda row: row.is_up or row.name in back)
+    return table.in_trouble(Operation.RESTART, troubles)
+
+
+def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
+    """What replaces a general way of the table, if the nodes have shown more than it knows."""
+    actions = [step.action for step in way.steps if isinstance(step, Manual)]
+    if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
+        return SEE_CAUSE
+    if actions != [Action.START_MACHINE]:
+        return None
+    if names := [
+        row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up
+    ]:
+        return mount_first(names)
+    return _bring_back([row for row in rows if row.observed.is_voter and not row.is_up], curable)
+
+
+def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
+    """How the voters that are away come back; None if a machine may be off."""
+    down = [row for row in away if row.observed.error and not row.is_waiting] or away
+    unseen = (row for row in down if not (row.facts or row.observed.reached or row.ssh_failure))
+    if not down or any(row.declared for row in unseen):
+        return None
+    if all(row.start_command for row in down):
+        starts = {f"on{n}": Command(row.start_command, row.name) for n, row in enumerate(down)}
+        return Remedy(
+            "run {on0} on {names}", names=join_words([row.name for row in down]), **starts
+        )
+    if any(row.name in each.explains for row in down for each in curable if each.is_cause):
+        return SEE_CAUSE
+    advised = {
+        each.member
+        for each in curable
+        if Trait.OUTAGE in each.type.traits or each.kind is RemedyKind.REPAIR
+    }
+    if names := [row.name for row in down if row.name in advised]:
+        return by_hand(Action.REFER, f"first follow the advice for {join_words(names)}")
+    return Remedy(
+        "{name} does not serve, and {look}", name=down[0].name, look=down[0].unknown_cause
+    )

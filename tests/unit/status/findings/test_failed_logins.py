@@ -1,0 +1,65 @@
+"""A machine that answers, or whose bastion fails, is not taken for one that is down."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.advice.remedy import Action
+from etcd_component.ssh import Login
+from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.status.analysis import analyze
+from etcd_component.status.collect.nodes import failure_reason
+from etcd_component.status.triage import fix
+from tests.unit.status.observations import NO_LEADER, off, plain_certificates, with_status
+
+__all__ = ["plain_certificates"]
+
+GATE = Login("gate", 22, "hop", host_key="ssh-ed25519 AAAA")
+LOGIN = replace(GATE, host="node", user="admin", sudo=True, bastion=GATE)
+CHANGED = (
+    "The fingerprint for the ECDSA key sent by the remote host is\nSHA256:new.\r\n"
+    "Host key for {} has changed\r\nHost key verification failed.\r\n"
+)
+CLOSED = "kex_exchange_identification: Connection closed by remote host\r\n"
+
+
+@pytest.mark.parametrize("silent", [(3,), (2, 3), (1, 2, 3)])
+@pytest.mark.parametrize(
+    ("status", "log", "advice"),
+    [
+        (255, CHANGED.format("node"), "relogin --host-key SHA256:new"),
+        (255, CHANGED.format("bastion") + CLOSED, "ecdsa_key.pub` on the console of gate"),
+        (255, "admin@node: Permission denied (publickey).", "of admin on node"),
+        (255, "hop@gate: Permission denied (publickey).\n" + CLOSED, "of hop on gate"),
+        (255, "Received disconnect: Too many authentication failures", "authorized_keys"),
+        (255, "ssh: connect to host gate port 22: No route\n" + CLOSED, "start the bastion gate"),
+        (255, "", "log of sshd"),
+        (1, "sudo: Ein Passwort ist notwendig", "admin ALL=(ALL) NOPASSWD: ALL"),
+        (1, "sudo-rs: interactive authentication is required", "NOPASSWD"),
+        (1, "sudo: Account or password is expired", "mend sudo"),
+        (127, "fish: Unknown command: sudo\nfish:\nsudo -n sh\n^", "install the package sudo"),
+        (1, "Password change required but no TTY available.", "Password change required"),
+    ],
+)
+def test_the_fix_mends_the_login(well, silent, status, log, advice):
+    seen = with_status(well, 1, **NO_LEADER) if silent == (2, 3) else well
+    for seq in silent:
+        seen = off(seen, seq)
+    reasons = {f"etcd-{seq}": failure_reason(LOGIN, status, log) for seq in silent}
+    report = analyze(replace(seen, facts={**seen.facts, **reasons}))
+    assert advice in str(fix.steps_of(report))
+    steps = [step for each in report.findings for step in each.remedy.steps]
+    assert Action.START_MACHINE not in [getattr(step, "action", None) for step in steps]
+
+
+@pytest.mark.parametrize(
+    ("status", "log", "kind"),
+    [
+        (255, "stdio forwarding failed\n" + CLOSED, None),
+        (255, "Connection timed out during banner exchange", None),
+        (1, "sudo: unable to resolve host node", Kind.OTHER),
+        (1, "sudo: a warning\netcd-node: the disk is full", Kind.OTHER),
+    ],
+)
+def test_other_failures_are_no_refusal(status, log, kind):
+    assert kind_of(failure_reason(LOGIN, status, log)) is kind

@@ -1,0 +1,105 @@
+"""A backup that is dated in the future is shown as such, and hides nothing."""
+
+import subprocess
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.advice.remedy import Action
+from etcd_component.shared.backups.backup_names import BackupName, listing
+from etcd_component.shared.backups.table import table
+from etcd_component.shared.protocol.facts import BackupFacts
+from etcd_component.status.analysis import analyze
+from etcd_component.status.collect import desired
+from etcd_component.status.findings.future_backups import future_findings
+from etcd_component.status.output import formats
+from etcd_component.status.results import ClusterView
+from tests.unit.recording import cluster
+from tests.unit.status.observations import (
+    DAY,
+    NOW,
+    exported,
+    healthy,
+    plain_certificates,
+    with_facts,
+)
+
+__all__ = ["plain_certificates"]
+
+PAST, FUTURE = (str(BackupName(int(NOW) + days * DAY, 7, "etcd", "0123abcd")) for days in (-1, 3))
+FILES = [name + end for name in (PAST, FUTURE) for end in (".db", ".json", ".verified.json")]
+TARGET = BackupFacts("far", 3600, 0, 0, NOW - 60, 0, "")
+
+
+@pytest.fixture(scope="module")
+def observation():
+    return healthy(*desired.read(exported(cluster(3)), "test"))
+
+
+def findings(observation, *views):
+    for seq, view in enumerate(views, 1):
+        observation = with_facts(observation, seq, backups=(replace(TARGET, **view),))
+    return analyze(observation).findings
+
+
+def test_the_list_shows_it_with_the_way_to_remove_it():
+    _, row, *_, advice = table(listing("etcd", dict.fromkeys(FILES, 1)), NOW)
+    assert "3 d in the future" in row
+    assert advice.endswith(f"delete the files {FUTURE}.* in this target")
+
+
+def test_the_advised_command_deletes_only_that_backup(observation, tmp_path):
+    directory = tmp_path / "it's here"
+    directory.mkdir()
+    for name in FILES:
+        (directory / name).touch()
+    (finding,) = findings(observation, {"ahead": (FUTURE,), "directory": str(directory)})
+    subprocess.run(["sh", "-c", finding.steps[-1].line], check=True)
+    assert sorted(each.name for each in directory.iterdir()) == FILES[:3]
+
+
+def test_a_shared_target_has_one_finding_until_a_later_listing_lacks_the_backup(observation):
+    view = {"ahead": (FUTURE,)}
+    (finding,) = findings(observation, view, view)
+    assert f"delete the files {FUTURE}.* in the backup target far" in finding.message
+    assert not findings(observation, view, {"taken": NOW})
+
+
+def test_no_deletion_is_advised_by_one_clock_alone(observation):
+    assert not findings(observation, {"ahead": (PAST,)})
+    (finding,) = findings(observation, {"taken": NOW + DAY})
+    assert finding.steps[0].action == Action.SET_CLOCK
+
+
+@pytest.mark.parametrize("directory", ["", "/backups"])
+def test_no_deletion_is_advised_without_a_quorum(observation, directory):
+    target = replace(TARGET, ahead=(FUTURE,), directory=directory)
+    seen = with_facts(observation, 1, backups=(target,))
+    (finding,) = future_findings(ClusterView(seen, rows=()))
+    assert not finding.steps
+
+
+@pytest.mark.parametrize("date", ["taken", "since"])
+def test_a_date_in_the_future_does_not_hide_old_backups(observation, date):
+    old = {"taken": NOW - DAY}
+    assert "backup-old" in [
+        each.key for each in findings(observation, old, old | {date: NOW + DAY})
+    ]
+
+
+def test_unreadable_settings_are_not_taken_for_none(observation):
+    (finding,) = analyze(with_facts(observation, 1, has_unreadable_backup_settings=True)).findings
+    assert finding.key == "backup-settings"
+
+
+def test_backups_of_a_machine_that_was_not_inspected_are_unknown(observation):
+    def shown(**silent):
+        backups = (replace(TARGET, taken=0),)
+        facts = {name: replace(each, backups=backups) for name, each in observation.facts.items()}
+        report = analyze(replace(observation, facts=facts | silent))
+        return formats.as_text([report], width=100, colour=False)
+
+    assert "far: none, newest verified one: none\n\n" in shown()
+    text = shown(**{"etcd-1": "Connection timed out"})
+    assert "far: unknown, newest verified one: unknown\nbackups of etcd-1: unknown" in text
+    assert "is missing" not in text

@@ -1,0 +1,92 @@
+"""The summary after an update, from the results of its steps."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Restore
+from etcd_component.shared.protocol.result import Result
+from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.status.output.update_summary import done
+from tests.unit.exported import record_of, state_after
+from tests.unit.recording import cluster, recorded
+
+
+def ran(step, *numbers, **result):
+    output = f"{Result(**result).encode()}any words [etcd-node {step} done]"
+    return {f"etcd-{number}-{step}": output for number in numbers}
+
+
+def summary(outputs, before=None, model=None):
+    state = state_after(recorded(cluster(3)))
+    commands = {name: Command(name, {}, stdout) for name, stdout in (before or {}).items()}
+    previous = replace(state, commands={**state.commands, **commands})
+    return done(record_of(previous), model or cluster(3), outputs).removeprefix(
+        "Done in cluster etcd: "
+    )
+
+
+def restore(number):
+    return (
+        ran("restore-switch", 1, number=number, serves="a-backup from local")
+        | ran("restore-reset", 2, number=number, kept_data=True)
+        | ran("member", 2, 3, member="joined", run=str(number))
+    )
+
+
+def test_restarts_are_reported_with_the_new_leader():
+    leader = ran("rollout", 2, restarted=True, new_leader="etcd-1")
+    assert summary(ran("rollout", 1, 3, restarted=True) | leader) == (
+        "etcd-1 and etcd-3 restarted; etcd-2 restarted after etcd-1 took over as leader."
+    )
+
+
+def test_only_results_of_this_update_are_reported():
+    before = ran("rollout", 1, 2, 3, restarted=True, run="a")
+    assert summary(before, before) == ""
+    again = ran("rollout", 2, restarted=True, run="b")
+    assert summary(before | again, before) == "etcd-2 restarted."
+
+
+@pytest.mark.parametrize("stdout", [None, "", "etcd-1: restarted; voter [etcd-node rollout done]"])
+def test_a_command_without_a_result_is_not_reported(stdout):
+    assert summary({"etcd-1-rollout": stdout}) == ""
+
+
+def test_a_rollout_without_a_restart_is_not_reported():
+    assert summary(ran("rollout", 1, 2, 3, run="a")) == ""
+
+
+def test_joins_and_pending_removals_are_reported():
+    model = replace(cluster(4), instances=cluster(4).instances[1:])
+    assert summary(ran("member", 4, member="joined"), model=model) == (
+        "etcd-4 joined; etcd-1 leaves at the end."
+    )
+
+
+def test_a_new_cluster_is_reported():
+    waiting = ran("member", 1, member="waiting")
+    assert done(record_of(LastUpdate()), cluster(3), waiting) == ""
+    outputs = waiting | ran("member", 2, 3, member="running") | ran("rollout", 1, 2, 3, run="a")
+    assert done(record_of(LastUpdate()), cluster(3), outputs) == (
+        "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 formed a new cluster."
+    )
+
+
+def test_a_version_is_reported_when_all_members_run_it():
+    outputs = ran("rollout", 3, restarted=True, all_run_version=True)
+    assert summary(outputs) == "etcd-3 restarted; all members run etcd 3.6.14."
+
+
+@pytest.mark.parametrize(("number", "before"), [(1, {}), (2, restore(1))])
+def test_a_second_restore_is_reported_like_the_first(number, before):
+    assert summary(restore(number), before, cluster(3, restore=Restore(number, file="a"))) == (
+        "restored a-backup from local; etcd-2 kept the former data as"
+        f" member.before-restore-{number}; etcd-2 and etcd-3 joined."
+    )
+
+
+def test_a_continued_restore_is_reported_but_not_an_earlier_one():
+    repeated = ran("restore-switch", 1, number=1)
+    assert "restored a-b" in summary(repeated, restore(1), cluster(3, restore=Restore(1, file="a")))
+    assert not summary(restore(1), restore(1), cluster(3, restore=Restore(2, file="a")))
