@@ -26,7 +26,7 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     If the others must restart without them, also return all members as one of the others sees them.
     """
     previous, cluster = plan.previous, plan.cluster
-    if requests.only_removes_clients(previous, cluster):
+    if requests.only_removes_clients(plan):
         reached = _those(_is_up, cluster.present)
         down = [each for each in cluster.present if each not in reached]
         # The first voter deletes the users. If it seems down, the fault may be in `ssh` here.

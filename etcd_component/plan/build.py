@@ -62,7 +62,7 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
         unfinished_destroy=destroy,
         adoption=adopted,
     )
-    return replace(plan, operations=tuple(requests.asked(previous, cluster)))
+    return replace(plan, operations=tuple(requests.asked(plan)))
 
 
 def _mode(previous: ClusterRecord, adopted: AdoptionPlan | None) -> Mode:

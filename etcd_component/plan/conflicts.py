@@ -17,9 +17,8 @@ from etcd_component.shared.operations.operations import Operation, Situation, Tr
 
 def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse each operation that must wait for another one."""
-    previous, cluster = plan.previous, plan.cluster
-    situation = previous.situation
-    for request in requests.reverted(previous, cluster):
+    situation = plan.previous.situation
+    for request in requests.reverted(plan):
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
@@ -28,7 +27,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
     moves = any(each.operation is Operation.MOVE for each in asked)
-    if moves and not requests.has_reached_version(previous, cluster):
+    if moves and not requests.has_reached_version(plan):
         # No member changes its version first while another is down, as one that moves is.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
@@ -37,7 +36,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     else:
         # A join that is under way waits for nothing, but that of a further member does.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
-        yield from _refused(plan, others, requests.further(previous, cluster))
+        yield from _refused(plan, others, requests.further(plan))
 
 
 def _refused(
@@ -85,9 +84,9 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
 def _needing_etcd(plan: ClusterPlan) -> list[Operation]:
     """Return the operations that connect to etcd, also within a creation or an adoption."""
     asked = {
-        Operation.RESTART: any(each.restarts for each in plan.present),
+        Operation.RESTART: bool(plan.restarting),
         Operation.GROW: bool(plan.joining),
-        Operation.SHRINK: any(not each.is_retained for each in plan.leaving),
+        Operation.SHRINK: bool(plan.departing),
         Operation.RESTORE: plan.restore is not None,
         Operation.REPAIR: any(each.is_repair_raised for each in plan.present),
         Operation.REJOIN: any(each.is_rejoin_raised for each in plan.present),

@@ -3,7 +3,7 @@
 `plan.build` makes them, also for an edit that a check then refuses.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import NamedTuple
@@ -163,6 +163,11 @@ class BootstrapPlan:
     """The update replaces the recorded founders, none of which has joined."""
 
 
+def names_of(members: Iterable[MemberPlan | LeavingMember | Removal | Instance]) -> list[str]:
+    """Return the names of these members in their order."""
+    return [each.name for each in members]
+
+
 # ---- restore, destroy and adoption
 
 
@@ -298,6 +303,26 @@ class ClusterPlan:
     def staying(self) -> list[MemberPlan]:
         """Return the instances that are members before and after the update."""
         return self.members_to(MemberAction.KEEP, MemberAction.SKIP)
+
+    @property
+    def restarting(self) -> list[MemberPlan]:
+        """Return the members that restart, in the order of their restarts."""
+        return [each for each in self.members.values() if each.restarts]
+
+    @property
+    def rejoining(self) -> list[MemberPlan]:
+        """Return the members that get the data of the others if their own is lost or corrupt."""
+        return [each for each in self.staying if each.rejoins]
+
+    @property
+    def marked_lost(self) -> list[MemberPlan]:
+        """Return the instances that are lost, including those that were removed before."""
+        return self.members_to(MemberAction.REMOVE_LOST, MemberAction.IGNORE_LOST)
+
+    @property
+    def departing(self) -> list[LeavingMember]:
+        """Return the undeclared members that really leave, because Pulumi does not retain them."""
+        return [each for each in self.leaving if not each.is_retained]
 
     @property
     def moving(self) -> list[MemberPlan]:

@@ -7,40 +7,38 @@ import hashlib
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.model import Cluster, Instance
 from etcd_component.plan import trust
-from etcd_component.plan.changes import PlannedChanges, member_files, planned_changes
+from etcd_component.plan.types import ClusterPlan, MemberPlan, names_of
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.findings.unrecorded_members import OTHER_MEMBER
 from etcd_component.status.results import Report
 
 
-def remark(previous: ClusterRecord, cluster: Cluster, report: Report) -> str:
-    """A correction of the preview's summary; empty if it needs none."""
-    parts = "; ".join(_parts(previous, cluster, report))
-    return parts and f"cluster {cluster.name}: the nodes are ahead of the state: {parts}"
+def remark(plan: ClusterPlan, report: Report) -> str:
+    """Return a correction of the preview's summary, or nothing if it needs none."""
+    parts = "; ".join(_parts(plan, report))
+    return parts and f"cluster {plan.cluster.name}: the nodes are ahead of the state: {parts}"
 
 
-def up_to_date(previous: ClusterRecord, cluster: Cluster, report: Report) -> list[str]:
-    """The members that run with all that the update installs, and so will not restart."""
+def up_to_date(plan: ClusterPlan, report: Report) -> list[str]:
+    """Name the members that run with all that the update installs, and so will not restart."""
     facts = {row.name: row.facts for row in report.rows if row.facts}
     return [
         each.name
-        for each in cluster.present
-        if each.name in facts and _is_current(previous, cluster, each, facts[each.name])
+        for each in plan.present
+        if each.name in facts and _is_current(plan, each, facts[each.name])
     ]
 
 
-def remaining(previous: ClusterRecord, cluster: Cluster, report: Report) -> PlannedChanges:
-    """The planned changes without the restarts that are over, which no gate can refuse."""
-    step, over = planned_changes(previous, cluster), up_to_date(previous, cluster, report)
-    return replace(step, restarts=[name for name in step.restarts if name not in over])
+def remaining(plan: ClusterPlan, report: Report) -> ClusterPlan:
+    """Return the plan without the restarts that are over, which no gate can refuse."""
+    over = {name: replace(plan.members[name], restarts=False) for name in up_to_date(plan, report)}
+    return replace(plan, members={**plan.members, **over})
 
 
-def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterator[str]:
-    step = planned_changes(previous, cluster)
+def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
+    leaving = names_of(plan.departing)
     facts = {row.name: row.facts for row in report.rows if row.facts}
     listed = {
         url
@@ -48,45 +46,41 @@ def _parts(previous: ClusterRecord, cluster: Cluster, report: Report) -> Iterato
         if row.observed.listed and row.observed.healthy
         for url in row.observed.listed.peer_urls
     }
-    inspected = [each for each in cluster.present if each.name in facts]
+    inspected = [each for each in plan.present if each.name in facts]
     outcomes = {
         "<is a member|are members> already": [
-            each.name
-            for each in cluster.present
-            if each.name in step.joins
-            if each.peer_url in listed
+            each.name for each in plan.joining if each.instance.peer_url in listed
         ],
         "<has|have> left already": [
-            row.name for row in report.rows if row.name in step.leaves and row.is_unlisted
+            row.name for row in report.rows if row.name in leaving and row.is_unlisted
         ],
         "<is|are> no longer on <its machine|their machines>, so nothing is removed there": [
             each.member
             for each in report.findings
-            if each.type is OTHER_MEMBER and each.member in step.leaves
+            if each.type is OTHER_MEMBER and each.member in leaving
         ],
         "<has|have> rejoined already, and keep<s|> <its|their> data": [
             each.name
             for each in inspected
-            if facts[each.name].rejoin >= each.rejoin > previous.of(each.name).joined_with.rejoin
+            if each.is_rejoin_raised and facts[each.name].rejoin >= each.instance.rejoin
         ],
         "run<s|> with the declared version and files already, and <does|do> not restart": [
-            name for name in up_to_date(previous, cluster, report) if name in step.restarts
+            name for name in up_to_date(plan, report) if plan.members[name].restarts
         ],
     }
     return (sentence(names, outcome) for outcome, names in outcomes.items() if names)
 
 
-def _is_current(
-    previous: ClusterRecord, cluster: Cluster, instance: Instance, facts: Facts
-) -> bool:
-    """Whether it was started with what the update installs. New token keys always restart it."""
+def _is_current(plan: ClusterPlan, member: MemberPlan, facts: Facts) -> bool:
+    """Tell whether a member runs with what the update installs. New token keys restart it."""
+    previous, cluster = plan.previous, plan.cluster
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
     if bundle is None or key is None or facts.unit != "active":
         return False
-    if previous.of(instance.name).pki.get("token.pub", key).strip() != key.strip():
+    if previous.of(member.name).pki.get("token.pub", key).strip() != key.strip():
         return False
     return facts.runs_the_files and (facts.version, facts.settings, facts.unit_file, facts.ca) == (
         cluster.settings.version,
-        *member_files(cluster, instance),
+        *member.files,
         hashlib.sha256(bundle.encode()).hexdigest(),
     )

@@ -1,22 +1,19 @@
 """The warnings of a preview about drift, and about an update that the nodes would refuse. Pure."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
 from etcd_component.advice.text import Text, join
-from etcd_component.plan.changes import PlannedChanges
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.findings.no_answer import NOT_INSPECTED
 from etcd_component.status.results import Finding, Report
 
 _MAX_FINDINGS = 12
 
 
-def warnings(
-    report: Report, step: PlannedChanges, asked: Collection[Operation] = ()
-) -> Iterator[str]:
+def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
     """One warning with all drift, if there is any, and one for each reason of a refusal.
 
     If no member is reachable from here, as behind a bastion, only findings about nodes count.
@@ -38,10 +35,10 @@ def warnings(
         if len(findings) > _MAX_FINDINGS:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
         yield join("\n", lines)
-    for loss in split_brain.losses(report.sides, step):
+    for loss in split_brain.losses(report.sides, plan):
         yield f"cluster {report.cluster.name}: {loss}"
     if reached:
-        for reason in refusals(report, step, asked):
+        for reason in refusals(report, plan):
             yield Text(
                 "cluster {name}: the nodes would refuse this update: {reason}",
                 name=report.cluster.name,

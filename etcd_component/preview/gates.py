@@ -12,7 +12,8 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
-from etcd_component.plan.changes import PlannedChanges
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import reconnect
 from etcd_component.shared.machine.finding import in_sentences
@@ -26,48 +27,49 @@ from etcd_component.shared.space import defrag, quota
 from etcd_component.status.results import Report, Row
 
 
-def refusals(
-    report: Report, step: PlannedChanges, asked: Collection[Operation] = ()
-) -> Iterator[str]:
-    """The reasons why the nodes would refuse the update, which asks for these operations."""
-    if reason := _hand_back(report, asked) or _missing_disk(report, step):
+def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
+    """Yield the reasons why the nodes would refuse the update."""
+    if reason := _hand_back(report, plan) or _missing_disk(report, plan):
         yield reason
         return
-    if step.restores and (reason := _restore(report, step)):
+    if plan.restore and (reason := _restore(report, plan)):
         yield reason
-    if step.restores or step.replaces_expired_ca:
+    if plan.restore or ca_renewal.replaces_expired(plan.previous, plan.cluster):
         return
     if report.sides:
-        is_higher = any(0 < row.observed.quota < step.quota for row in report.rows)
-        yield from filter(None, [split_brain.refusal(report.sides, step, raises_quota=is_higher)])
+        wanted = plan.cluster.settings.quota_bytes
+        is_higher = any(0 < row.observed.quota < wanted for row in report.rows)
+        yield from filter(None, [split_brain.refusal(report.sides, plan, raises_quota=is_higher)])
         return
     rows = [row for row in report.rows if row.observed.listed or row.observed.is_voter]
-    if reason := _lower_quota(rows, step):
+    if reason := _lower_quota(rows, plan):
         yield reason
         return
-    for lost in [row for row in rows if row.name in step.lost]:
+    for lost in [row for row in rows if row.name in names_of(plan.marked_lost)]:
         rows.remove(lost)
         verdict = leaving.remove_lost(lost.observed, _members(rows))
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
     # A node checks a new version before the rejoins, but waits for members that are starting.
-    rows = _with_healthy(rows, _started(rows, step))
-    if reason := _version(report, rows, step):
+    rows = _with_healthy(rows, _started(rows, plan))
+    if reason := _version(report, rows, plan):
         yield reason
         return
-    rows, report = _with_healthy(rows, step.rejoins), _without_cured_alarms(report, step.rejoins)
-    yield from _restarting(report, rows, step)
-    yield from _joining(report, rows, step.joins)
-    yield from _leaving(rows, step)
+    rejoins = names_of(plan.rejoining)
+    rows, report = _with_healthy(rows, rejoins), _without_cured_alarms(report, rejoins)
+    yield from _restarting(report, rows, plan)
+    yield from _joining(report, rows, names_of(plan.joining))
+    yield from _leaving(rows, plan)
 
 
-def _started(rows: Sequence[Row], step: PlannedChanges) -> set[str]:
+def _started(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
     """The stopped members that the update starts before it needs the cluster."""
     stopped = {row.name for row in rows if _is_stopped(row)}
     # A member's own restart starts it too, but comes after all joins and earlier restarts.
-    first = () if step.joins else takewhile(stopped.__contains__, step.restarts)
-    return stopped & {*step.starts, *first}
+    first = () if plan.joining else takewhile(stopped.__contains__, names_of(plan.restarting))
+    early = names_of(each for each in plan.present if each.starts_early)
+    return stopped & {*early, *first}
 
 
 def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
@@ -110,63 +112,67 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
     return replace(report, raised=tuple(raised))
 
 
-def _hand_back(report: Report, asked: Collection[Operation]) -> str:
+def _hand_back(report: Report, plan: ClusterPlan) -> str:
     """The table's ruling beside the one operation that leaves no trace in the state."""
     seen, only = report.situation, {Operation.HAND_BACK}
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
-    rulings = (table.decide(situation, each) for each in asked)
+    rulings = (table.decide(situation, each.operation) for each in plan.operations)
     ruling = next((each for each in rulings if each.is_refused), None)
     return ruling.named(ruling.reason + "; " + ruling.remedy) if ruling else ""
 
 
-def _missing_disk(report: Report, step: PlannedChanges) -> str:
+def _missing_disk(report: Report, plan: ClusterPlan) -> str:
     """Why a member that the update would start cannot run; empty if all have their disks."""
-    started = {*step.starts, *step.rejoins, *step.restarts, *step.joins}
+    early = (each for each in plan.present if each.starts_early)
+    started = names_of([*early, *plan.rejoining, *plan.restarting, *plan.joining])
+    gone = names_of([*plan.marked_lost, *plan.departing])
     for row in report.rows:
-        is_restored = step.restores and row.name not in {*step.lost, *step.leaves}
+        is_restored = plan.restore and row.name not in gone
         if (is_restored or row.name in started) and row.facts and row.facts.missing_disk:
             return Text("{name}: {disk}", name=row.name, disk=str(row.facts.missing_disk))
     return ""
 
 
-def _restore(report: Report, step: PlannedChanges) -> str:
+def _restore(report: Report, plan: ClusterPlan) -> str:
     """Why no running member could be the one that restores; empty if one could."""
     reasons = [
-        decide.restore_objection(row.name, row.observed.version, step.version)
+        decide.restore_objection(row.name, row.observed.version, plan.cluster.settings.version)
         for row in report.rows
     ]
     return reasons[0] if len(reasons) > 1 and all(reasons) else ""
 
 
-def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:
+def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
     """Why the new quota is too low, for the largest database; empty if it is not."""
+    wanted = plan.cluster.settings.quota_bytes
     reasons = (
-        quota.lowering_objection(row.name, row.observed.size, row.observed.quota, step.quota)
+        quota.lowering_objection(row.name, row.observed.size, row.observed.quota, wanted)
         for row in sorted(rows, key=lambda row: -row.observed.size)
-        if row.name not in step.lost and (step.restarts or step.joins)
+        if row.name not in names_of(plan.marked_lost) and (plan.restarting or plan.joining)
     )
     return next(filter(None, reasons), "")
 
 
-def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
+def _version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
     """Why no member can change its minor version; empty if it can, or if none is to."""
+    wanted = plan.cluster.settings.version
     running = [row for row in rows if row.declared is not None and row.observed.version]
-    changing = [row for row in running if decide.is_change(row.observed.version, step.version)]
+    changing = [row for row in running if decide.is_change(row.observed.version, wanted)]
     if not changing:
         return ""
     survey = decide.Survey(_members(rows), alarms=report.raised)
-    change = decide.Change(changing[0].name, changing[0].observed.version, step.version, survey)
+    change = decide.Change(changing[0].name, changing[0].observed.version, wanted, survey)
     reason = (
         in_sentences(decide.skip_objection(change.begin, change.desired))
-        or decide.survey_fault(survey, step.version)
+        or decide.survey_fault(survey, wanted)
         or in_sentences(decide.objection(change))
     )
-    return reason and f"no member can change to etcd {step.version}: " + reason
+    return reason and f"no member can change to etcd {wanted}: " + reason
 
 
-def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
+def _restarting(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     # A member that is down restarts without the gate.
-    gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
+    gated = [row for row in rows if row.name in names_of(plan.restarting) and _is_active(row)]
     if gated and gate.alarm_fault(report.raised):
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
@@ -175,10 +181,10 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
         alarms = ()
     blocked: dict[str, list[str]] = {}
     for row in gated:
-        view = _view(row, rows, alarms, step.quota)
+        view = _view(row, rows, alarms, plan.cluster.settings.quota_bytes)
         verdict = gate.refusal(view)
         if not verdict and (
-            reason := _no_next_start(row, step) or _cannot_reconnect(row, report, view)
+            reason := _no_next_start(row, plan) or _cannot_reconnect(row, report, view)
         ):
             yield reason
             return
@@ -191,9 +197,9 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
         yield f"{fault}, so {join_words(names)} would not restart"
 
 
-def _no_next_start(row: Row, step: PlannedChanges) -> str:
+def _no_next_start(row: Row, plan: ClusterPlan) -> str:
     """Why its data would not outlast the restart. The update may cure the other obstacles first."""
-    if row.facts is None or row.name in step.rejoins:
+    if row.facts is None or row.name in names_of(plan.rejoining):
         return ""
     of_data = [each for each in row.facts.start_obstacles if each.is_of_data]
     return next_start.objection(row.name, of_data, has_backups=bool(row.facts.backups))
@@ -249,11 +255,13 @@ def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Itera
         yield f"{_unhealthy(rows)}, so {join_words(joins)} could not join"
 
 
-def _leaving(rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
+def _leaving(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     # Members leave last, so the new voters have joined by then.
-    voters = {name: ObservedMember(name, error="", healthy=True) for name in step.voters}
+    voters = {
+        name: ObservedMember(name, error="", healthy=True) for name in names_of(plan.cluster.voters)
+    }
     voters |= {each.name: each for each in _members(rows) if each.is_voter}
-    for name in step.leaves:
+    for name in names_of(plan.departing):
         own = voters.pop(name, None)
         if own and isinstance(verdict := leaving.leave(own, [*voters.values()]), Refuse):
             yield f"{name} could not leave: {verdict.reason}"

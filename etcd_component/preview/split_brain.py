@@ -3,14 +3,14 @@
 from collections.abc import Iterator, Sequence
 
 from etcd_component.model.words import join_words
-from etcd_component.plan.changes import PlannedChanges
+from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.sides import Side
 
 
-def losses(found: Sequence[Side], step: PlannedChanges) -> Iterator[str]:
+def losses(found: Sequence[Side], plan: ClusterPlan) -> Iterator[str]:
     """A warning for each side that the update gives up."""
-    gone = {*step.rejoins, *step.leaves, *step.lost}
+    gone = _losing_data(plan)
     for side in found:
         if gone.issuperset(side.names):
             yield (
@@ -19,18 +19,22 @@ def losses(found: Sequence[Side], step: PlannedChanges) -> Iterator[str]:
             )
 
 
-def refusal(found: Sequence[Side], step: PlannedChanges, *, raises_quota: bool) -> str:
+def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> str:
     """Why the nodes would refuse the update; empty if it ends the split or changes no member."""
     remaining = [
         side
         for side in found
-        if not ({*side.names} <= {*step.rejoins} and sides.side_to_join(side, found))
-        if side.running or not {*side.names} <= {*step.rejoins, *step.leaves, *step.lost}
+        if not ({*side.names} <= {*names_of(plan.rejoining)} and sides.side_to_join(side, found))
+        if side.running or not {*side.names} <= _losing_data(plan)
     ]
-    lost = [name for name in step.lost if sides.side_of(name, found)]
+    lost = [name for name in names_of(plan.marked_lost) if sides.side_of(name, found)]
     # The restart gate lets a higher quota pass, but no update starts a stopped side.
-    restarts = step.restarts and not (raises_quota and all(side.running for side in remaining))
-    changes = restarts or step.joins or step.rejoins or step.leaves or lost
+    restarts = plan.restarting and not (raises_quota and all(side.running for side in remaining))
+    changes = restarts or plan.joining or plan.rejoining or plan.departing or lost
     if not changes or len(remaining) <= 1:
         return ""
     return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"
+
+
+def _losing_data(plan: ClusterPlan) -> set[str]:
+    return {*names_of([*plan.rejoining, *plan.departing, *plan.marked_lost])}

@@ -33,7 +33,7 @@ def report(
     finished = [rollout.urn for rollout in rollouts.values()]
 
     def summarise(known: Sequence[Any]) -> None:
-        if text := done(plan.previous, cluster, known[0]):
+        if text := done(plan, known[0]):
             display.summary(render(text, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:

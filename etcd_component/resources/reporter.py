@@ -133,10 +133,8 @@ class Reporter:
             self.info("drift was not checked: " + failure)
 
     def _drift_of_members(self, plan: ClusterPlan, report: Report) -> None:
-        asked = [each.operation for each in plan.operations]
-        step = already_done.remaining(plan.previous, plan.cluster, report)
-        self.warn(*drift_warnings.warnings(report, step, asked))
-        self.info(already_done.remark(plan.previous, plan.cluster, report))
+        self.warn(*drift_warnings.warnings(report, already_done.remaining(plan, report)))
+        self.info(already_done.remark(plan, report))
         if (line := self.run.invoked.line).is_whole_update:
             self.info(
                 zones.handover(plan.cluster, report.leader, only_with_changes=line.limits_changes)
@@ -155,5 +153,5 @@ def _up_to_date(stack: StackPlan, drift: DriftObserver | None) -> set[str]:
         name
         for report in (drift.reports() if drift and resumed else ())
         if (plan := resumed.get(report.cluster.name))
-        for name in already_done.up_to_date(plan.previous, plan.cluster, report)
+        for name in already_done.up_to_date(plan, report)
     }

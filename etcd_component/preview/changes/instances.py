@@ -117,7 +117,7 @@ def _changes(
     yield from _exporter(previous, cluster, instance)
     yield from _source(previous, cluster, instance)
     if instance.name not in up_to_date:
-        has_begun = has_reached_version(previous, cluster) or any(
+        has_begun = has_reached_version(plan) or any(
             each.name in up_to_date for each in cluster.present
         )
         yield from _restart(plan, member, has_begun=has_begun)

@@ -4,26 +4,26 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import adoption, ca_renewal, restore
-from etcd_component.shared.operations.operations import Operation
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
-from etcd_component.state.records.cluster import ClusterRecord
 
 _Results = Mapping[str, Result]
 """The results of one step, by instance."""
 
 
-def done(previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | None]) -> str:
+def done(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> str:
     """One paragraph about a cluster; empty if no member was changed.
 
     `outputs` are those of its Commands after the update, by logical name.
     """
+    previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
     parts = [
-        *_new_ca(previous, cluster, ran.rollouts),
-        *_restored(previous, cluster, ran.restores),
-        *_joined(previous, cluster, ran.joins, ran.rollouts),
+        *_new_ca(plan, ran.rollouts),
+        *_restored(plan, ran.restores),
+        *_joined(plan, ran.joins, ran.rollouts),
         *_restarted(cluster, ran.rollouts),
     ]
     if not parts:
@@ -43,18 +43,17 @@ def done(previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | 
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."
 
 
-def _new_ca(previous: ClusterRecord, cluster: Cluster, rollouts: _Results) -> Iterator[str]:
-    is_rolled_out = all(each.lost or each.name in rollouts for each in cluster.instances)
-    if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
+def _new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
+    is_rolled_out = all(each.name in rollouts for each in plan.present)
+    if is_rolled_out and ca_renewal.replaces_expired(plan.previous, plan.cluster):
         yield "all members run with a valid CA"
 
 
-def _restored(
-    previous: ClusterRecord, cluster: Cluster, switches: Iterable[tuple[str, Result]]
-) -> Iterator[str]:
+def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:
     """What the pending restore has done, in this update and in interrupted ones."""
-    if not (wanted := restore.pending(previous, cluster)):
+    if not plan.restore:
         return
+    wanted = plan.restore.wanted
     runs = [(name, result) for name, result in switches if result.number == wanted.number]
     if sources := [result.serves for _, result in runs if result.serves]:
         yield f"restored {sources[0]}"
@@ -63,11 +62,9 @@ def _restored(
             yield f"{join_words(keepers)} kept the former data as {copy}"
 
 
-def _joined(
-    previous: ClusterRecord, cluster: Cluster, members: _Results, rollouts: _Results
-) -> Iterator[str]:
-    if adoption.pending(previous, cluster):
-        if adopted := [name for name in members if name not in previous.members]:
+def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterator[str]:
+    if plan.mode is Mode.ADOPT:
+        if adopted := [name for name in members if name not in plan.previous.members]:
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
         return
     joined = [name for name, result in members.items() if result.member == "joined"]
@@ -77,9 +74,9 @@ def _joined(
         for name, result in members.items()
         if result.member == "running" or (result.member == "waiting" and name in rollouts)
     ]
-    if founded and Operation.DESTROY in previous.under_way:
+    if founded and plan.unfinished_destroy:
         yield f"an unfinished destroy was taken back for {join_words(founded)}"
-    elif founded and not previous.is_formed:
+    elif founded and not plan.previous.is_formed:
         yield f"{join_words(founded)} formed a new cluster"
     if joined:
         yield f"{join_words(joined)} joined"

@@ -23,7 +23,6 @@ NO_MESSAGES = {
     "etcd_api/errors.py:etcd_error": "etcd's error",
     "inventory/reading/yaml_files.py:_not_yaml": "PyYAML's error",
     "render/systemd.py:": "the content of a unit",
-    "resources/instance/member.py:remove": "the name of a step",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",
     "shared/backups/stores/s3/errors.py:_lacks_lock": "the server's error",
     "shared/members/version.py:survey_fault": "etcd's answer",

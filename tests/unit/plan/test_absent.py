@@ -7,8 +7,8 @@ import pytest
 
 from etcd_component.model import resource_names
 from etcd_component.plan import absent, ca_rotation
-from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.types import names_of
 from tests.unit.checking import having_seen
 from tests.unit.exported import record_of, state_after
 from tests.unit.full_cluster import HIGH, LOW, RAISED, marked, members
@@ -30,7 +30,7 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
     for quota in (LOW, HIGH):
         model = absent.left_out(record_of(previous), RAISED, ["etcd-2"], members(2, quota=quota))
         assert marked(model) == ["etcd-2"]
-    assert planned_changes(record_of(previous), model).restarts == [
+    assert names_of(plan_of(previous, model).restarting) == [
         "etcd-1",
         "etcd-3",
         "etcd-4",

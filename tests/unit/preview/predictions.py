@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from etcd_component.plan.changes import planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.results import Observation
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 from tests.unit.status.observations import exported, healthy
 
@@ -38,6 +38,4 @@ def previous():
 @pytest.fixture
 def predict(previous, monkeypatch):
     monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
-    return lambda seen, model: list(
-        refusals(analyze(seen), planned_changes(record_of(previous), model))
-    )
+    return lambda seen, model: list(refusals(analyze(seen), plan_of(previous, model)))

@@ -34,6 +34,7 @@ from tests.unit.adoption_site import (
     site,
 )
 from tests.unit.exported import export, record_of
+from tests.unit.plans import plan_of
 from tests.unit.recording import awaited, record
 from tests.unit.saved_plans import assert_keeps_its_plan
 
@@ -262,7 +263,7 @@ def test_summary_says_who_was_taken_over(site):
         f"etcd-{seq}-member": 'result v1: {"member": "running"}\nruns [etcd-node join done]'
         for seq in (1, 2, 3)
     }
-    assert done(record_of(NEW), site.review(), outputs) == (
+    assert done(plan_of(NEW, site.review()), outputs) == (
         "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 were taken over."
     )
 

@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.observe import drift
-from etcd_component.plan.changes import PlannedChanges, planned_changes
+from etcd_component.plan.types import names_of
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.observation.member import ObservedMember
@@ -25,7 +25,8 @@ from etcd_component.status.collect import desired, members, nodes
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.findings.files import UNIT
 from etcd_component.status.results import Finding, Observation
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of, plan_with
 from tests.unit.preview.predictions import observation, state
 from tests.unit.recording import cluster, recorded
 from tests.unit.status.observations import (
@@ -40,8 +41,8 @@ from tests.unit.status.observations import (
 
 __all__ = ["observation", "state"]
 
-NO_RESTART = PlannedChanges("3.6.14")
-RESTART = PlannedChanges("3.6.14", restarts=("etcd-1", "etcd-2", "etcd-3"))
+NO_RESTART = {}
+RESTART = {"restarts": ("etcd-1", "etcd-2", "etcd-3")}
 
 
 @pytest.fixture(autouse=True)
@@ -50,8 +51,8 @@ def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
 
 
-def drift_warnings(observation: Observation, step: PlannedChanges = NO_RESTART) -> list[str]:
-    return list(warnings(analyze(observation), step))
+def drift_warnings(observation: Observation, step: dict = NO_RESTART) -> list[str]:
+    return list(warnings(analyze(observation), plan_with(**step)))
 
 
 # --- drift
@@ -103,7 +104,7 @@ def test_a_long_list_of_findings_is_shortened(
     observation: Observation, count: int, last: str
 ) -> None:
     drift = tuple(Finding(UNIT, f"drift {number}") for number in range(1, count + 1))
-    (warning,) = warnings(dataclasses.replace(analyze(observation), findings=drift), NO_RESTART)
+    (warning,) = warnings(dataclasses.replace(analyze(observation), findings=drift), plan_with())
     assert warning.splitlines()[-1] == last
     assert len(warning.splitlines()) == 1 + count
 
@@ -130,34 +131,34 @@ def test_a_member_that_has_left_the_cluster_blocks_no_restart(observation: Obser
             RESTART,
             "etcd-3 is unhealthy (no answer), so etcd-1 and etcd-2 would not restart",
         ),
-        ((3,), PlannedChanges("3.6.14", restarts=("etcd-3",)), ""),
+        ((3,), {"restarts": ("etcd-3",)}, ""),
         (
             (3,),
-            PlannedChanges("3.6.14", joins=("etcd-4",)),
+            {"size": 4},
             "etcd-3 is unhealthy (no answer), so etcd-4 could not join",
         ),
-        ((), PlannedChanges("3.6.14", leaves=("etcd-3",)), ""),
-        ((3,), PlannedChanges("3.6.14", leaves=("etcd-3",)), ""),
+        ((), {"size": 2}, ""),
+        ((3,), {"size": 2}, ""),
         (
             (2,),
-            PlannedChanges("3.6.14", leaves=("etcd-3",)),
+            {"size": 2},
             (
                 "etcd-3 could not leave: 2 of the 2 remaining voters must be healthy, but only 1"
                 " are (unhealthy: etcd-2); start them first"
             ),
         ),
-        ((), PlannedChanges("3.7.1", restarts=("etcd-1",)), ""),
+        ((), {"version": "3.7.1", "restarts": ("etcd-1",)}, ""),
         (
             (2,),
-            PlannedChanges("3.7.1", restarts=("etcd-1",)),
+            {"version": "3.7.1", "restarts": ("etcd-1",)},
             "no member can change to etcd 3.7.1: etcd-2 does not answer at 10.10.10.11:2379",
         ),
     ],
 )
 def test_an_update_that_the_nodes_would_refuse_is_reported(
-    observation: Observation, down: tuple[int, ...], step: PlannedChanges, reason: str
+    observation: Observation, down: tuple[int, ...], step: dict, reason: str
 ) -> None:
-    assert list(refusals(analyze(with_members_down(observation, *down)), step)) == (
+    assert list(refusals(analyze(with_members_down(observation, *down)), plan_with(**step))) == (
         [reason] if reason else []
     )
 
@@ -168,14 +169,14 @@ def test_an_alarm_blocks_restarts_unless_a_larger_quota_fixes_it(
     members = [listed_member(member) for member in observation.cluster.members]
     full = with_status(observation, 1, size=1000, quota=1000)
     alarmed = with_members(full, *members, alarms=(Alarm(1, "NOSPACE"),))
-    (refusal,) = refusals(analyze(alarmed), RESTART)
+    (refusal,) = refusals(analyze(alarmed), plan_with(**RESTART, quota_bytes=0))
     assert refusal == (
         "no member restarts while the alarm NOSPACE is raised: run `etcd-cluster defrag`; or raise"
         " etcd_quota, run `pulumi up` and then `etcd-cluster defrag` [rule: nospace-alarm]"
     )
-    fix = dataclasses.replace(RESTART, quota=16 << 30)
+    fix = plan_with(**RESTART, quota_bytes=16 << 30)
     assert list(refusals(analyze(alarmed), fix)) == []
-    assert list(refusals(analyze(alarmed), NO_RESTART)) == []
+    assert list(refusals(analyze(alarmed), plan_with())) == []
 
 
 def test_a_change_of_version_is_checked_against_the_running_versions(
@@ -183,21 +184,20 @@ def test_a_change_of_version_is_checked_against_the_running_versions(
 ) -> None:
     for seq in (1, 2, 3):
         observation = with_status(observation, seq, version="3.5.35", cluster_version="3.5.0")
-    (refusal,) = refusals(analyze(observation), PlannedChanges("3.7.1", restarts=("etcd-1",)))
+    (refusal,) = refusals(analyze(observation), plan_with(version="3.7.1", restarts=("etcd-1",)))
     assert "one minor version at a time" in refusal
 
 
 def test_planned_changes_follow_from_state_and_inventory() -> None:
-    before = state_after(recorded(cluster(3)))
-    assert planned_changes(record_of(before), cluster(3)) == PlannedChanges("3.6.14", [], [], [])
-    larger = planned_changes(record_of(before), cluster(3, quota_bytes=16 << 30))
-    assert (larger.restarts, larger.quota) == (["etcd-1", "etcd-2", "etcd-3"], 16 << 30)
-    assert planned_changes(record_of(before), cluster(4)) == PlannedChanges(
-        "3.6.14", [], ["etcd-4"], []
-    )
-    assert planned_changes(record_of(before), cluster(2)) == PlannedChanges(
-        "3.6.14", [], [], ["etcd-3"]
-    )
+    def changes(model):
+        plan = plan_of(state_after(recorded(cluster(3))), model)
+        assert (plan.restore, plan.marked_lost) == (None, [])
+        return names_of(plan.restarting), names_of(plan.joining), names_of(plan.departing)
+
+    assert changes(cluster(3)) == ([], [], [])
+    assert changes(cluster(3, quota_bytes=16 << 30)) == (["etcd-1", "etcd-2", "etcd-3"], [], [])
+    assert changes(cluster(4)) == ([], ["etcd-4"], [])
+    assert changes(cluster(2)) == ([], [], ["etcd-3"])
 
 
 # --- observer

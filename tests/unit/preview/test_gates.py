@@ -7,12 +7,11 @@ import pytest
 
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import Restore
-from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
-from tests.unit.exported import record_of
 from tests.unit.models import with_instance
+from tests.unit.plans import plan_of, plan_with
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
 from tests.unit.recording import cluster
 from tests.unit.status.observations import with_facts, with_members, with_members_down, with_status
@@ -116,7 +115,7 @@ def test_a_rejoin_ends_only_the_corruption_of_its_own_member(observation, predic
 
 @pytest.mark.usefixtures("predict")
 def test_a_join_does_not_wait_for_the_restart_of_a_stopped_member(observation):
-    step = PlannedChanges("3.6.14", restarts=("etcd-1",), joins=("etcd-4",))
+    step = plan_with(restarts=("etcd-1",), size=4)
     (reason,) = refusals(analyze(stopped(observation, 1)), step)
     assert reason.endswith("so etcd-4 could not join")
 
@@ -125,7 +124,7 @@ def test_a_join_does_not_wait_for_the_restart_of_a_stopped_member(observation):
 def test_a_stopped_member_that_has_its_files_blocks_only_earlier_restarts(
     observation, predict, seq, blocks
 ):
-    step = PlannedChanges("3.6.14", restarts=("etcd-1", "etcd-2", "etcd-3"))
+    step = plan_with(restarts=("etcd-1", "etcd-2", "etcd-3"))
     assert bool([*refusals(analyze(stopped(observation, seq)), step)]) is blocks
 
 
@@ -193,9 +192,7 @@ def test_no_member_restarts_once_another_was_handed_back(observation, previous, 
     report = dataclasses.replace(
         analyze(observation), situation=Situation(hand_back, irreversible=hand_back)
     )
-    (reason,) = refusals(
-        report, planned_changes(record_of(previous), RESTARTED), [Operation.RESTART]
-    )
+    (reason,) = refusals(report, plan_of(previous, RESTARTED))
     assert "the former tool has a member again; hand the other members back" in reason
 
 

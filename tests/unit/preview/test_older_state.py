@@ -12,7 +12,6 @@ from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
 from etcd_component.plan.checks import Stage, checked
-from etcd_component.plan.restore import seed
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources.reporter import Reporter, _up_to_date
@@ -23,7 +22,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, nodes
 from tests.unit import half_done
 from tests.unit.checking import having_seen
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
 from tests.unit.models import with_instance
 from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import OWNER, cluster, recorded
@@ -80,7 +79,7 @@ def test_a_restore_that_all_nodes_have_done_replaces_nothing_and_needs_no_backup
 @pytest.mark.parametrize("first", [NOT_YET, RESET, "no answer", Facts("", "", "none")])
 def test_a_restore_goes_on_from_the_node_that_serves_its_data(restoring, first):
     model = restoring(first, DONE, NOT_YET)
-    assert seed(record_of(older()), model) == "etcd-2"
+    assert plan_of(older(), model).restore.seed == "etcd-2"
     assert "ALL DATA" not in summary(model)
     assert "any data aside and join" in summary(model)
 
@@ -104,7 +103,7 @@ def observation(monkeypatch):
 
 
 def corrected(model, observation):
-    text = remark(record_of(state_after(recorded(cluster(3)))), model, analyze(observation))
+    text = remark(plan_of(state_after(recorded(cluster(3))), model), analyze(observation))
     return text.removeprefix("cluster etcd: the nodes are ahead of the state: ")
 
 

@@ -3,7 +3,6 @@
 import pytest
 
 from etcd_component.model import Monitor, User, resource_types
-from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.retained import still_in_effect
 from etcd_component.preview.changes import monitor
 from etcd_component.preview.removals import leaving
@@ -11,7 +10,7 @@ from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
 from tests.unit.checking import in_run
 from tests.unit.exported import export
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 
@@ -41,7 +40,7 @@ def test_a_retained_member_stays_a_voter_and_is_not_lost(having, prefix):
     assert "it STAYS IN cluster etcd, and keeps running with its data" in text
     assert "then has 3 voters and needs 2" in text
     assert "run `pulumi up` without retain_on_delete" in text
-    assert not planned_changes(previous.cluster("etcd"), cluster(2)).leaves
+    assert not plan_of(previous, cluster(2)).departing
 
 
 def test_a_member_leaves_with_its_data_if_only_the_uninstall_is_retained(having):

@@ -13,8 +13,7 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
 from etcd_component.model import User
-from etcd_component.plan import conflicts, migration, requests
-from etcd_component.plan.changes import planned_changes
+from etcd_component.plan import conflicts, migration
 from etcd_component.preview import gates
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations import table_rows
@@ -37,7 +36,7 @@ from tests.unit.checking import refused
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.destroying import created, only_nodes_left
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
 from tests.unit.external_cas import EXPIRED
 from tests.unit.models import host, setting, shrink
 from tests.unit.plans import plan_of, stack_plan_of
@@ -129,8 +128,7 @@ def preview_after_a_hand_back(cell, fixture):
     fixture("monkeypatch").setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
     seen, edited = frozenset(cell.row.when), EDITS[cell.asked](operations.CREATED)
     report = replace(analyze(fixture("observation")), situation=Situation(seen, irreversible=seen))
-    asked = [each.operation for each in requests.asked(record_of(healthy()), edited)]
-    return gates.refusals(report, planned_changes(record_of(healthy()), edited), asked)
+    return gates.refusals(report, plan_of(healthy(), edited))
 
 
 @SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=Stage.IRREVERSIBLE)

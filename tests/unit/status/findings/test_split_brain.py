@@ -6,7 +6,6 @@ import pytest
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.etcd_api.members import Membership
-from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.status import survey
 from etcd_component.status.analysis import analyze
@@ -14,6 +13,7 @@ from etcd_component.status.collect import members
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
+from tests.unit.plans import plan_with
 from tests.unit.status.observations import plain_certificates, with_facts, with_status
 from tests.unit.status.reports import findings
 
@@ -114,7 +114,7 @@ def test_a_side_without_a_quorum_is_kept_by_a_restore(well, forced):
     ],
 )
 def test_the_preview_predicts_refusals_and_losses(forced, changes, is_refused, loses):
-    text = "\n".join(warnings(analyze(forced), PlannedChanges("3.6.14", **changes)))
+    text = "\n".join(warnings(analyze(forced), plan_with(**changes)))
     assert "the cluster is split into (etcd-1) and (etcd-2, etcd-3)" in text
     assert ("would refuse" in text, "gives up" in text) == (is_refused, loses)
 
@@ -135,7 +135,7 @@ def test_a_side_can_be_kept_although_the_other_machines_are_gone(well, forced):
 def test_a_higher_quota_passes_in_a_split(forced, quota, is_refused):
     for seq in (1, 2, 3):
         forced = with_status(forced, seq, quota=2**31)
-    step = PlannedChanges("3.6.14", restarts=["etcd-1"], quota=quota)
+    step = plan_with(restarts=["etcd-1"], quota_bytes=quota)
     assert ("would refuse" in "".join(warnings(analyze(forced), step))) == is_refused
 
 

@@ -8,7 +8,8 @@ from etcd_component.model import Restore
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state.last_update import Command, LastUpdate
 from etcd_component.status.output.update_summary import done
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 
 
@@ -21,7 +22,7 @@ def summary(outputs, before=None, model=None):
     state = state_after(recorded(cluster(3)))
     commands = {name: Command(name, {}, stdout) for name, stdout in (before or {}).items()}
     previous = replace(state, commands={**state.commands, **commands})
-    return done(record_of(previous), model or cluster(3), outputs).removeprefix(
+    return done(plan_of(previous, model or cluster(3)), outputs).removeprefix(
         "Done in cluster etcd: "
     )
 
@@ -66,9 +67,9 @@ def test_joins_and_pending_removals_are_reported():
 
 def test_a_new_cluster_is_reported():
     waiting = ran("member", 1, member="waiting")
-    assert done(record_of(LastUpdate()), cluster(3), waiting) == ""
+    assert done(plan_of(LastUpdate(), cluster(3)), waiting) == ""
     outputs = waiting | ran("member", 2, 3, member="running") | ran("rollout", 1, 2, 3, run="a")
-    assert done(record_of(LastUpdate()), cluster(3), outputs) == (
+    assert done(plan_of(LastUpdate(), cluster(3)), outputs) == (
         "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 formed a new cluster."
     )
 
