@@ -96,7 +96,7 @@ def test_the_status_prints_the_same_note_once():
 
 def test_inspect_warns(monkeypatch, capsys):
     answers = [on("10.0.0.1", found(1, 1, dependents=(patroni(),)))]
-    monkeypatch.setattr(inspect.inspect_flags, "machines", lambda *_: ([], {}))
+    monkeypatch.setattr(inspect.connection_flags, "machines", lambda *_: ([], {}))
     monkeypatch.setattr(inspect, "inspect", lambda *_: answers)
     flags = dict.fromkeys(["ssh_user", "ssh_port", "ssh_key", "root_password_file"])
     assert inspect.run(["10.0.0.1"], ask_root_password=False, **flags) == 0

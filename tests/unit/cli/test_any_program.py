@@ -11,7 +11,8 @@ from etcd_component.cli.commands import destroy, outputs, up
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
-from etcd_component.observe import dependents, logins
+from etcd_component.observe import dependents, logins, uploads
+from etcd_component.plan.observations import UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
 from etcd_component.shared.protocol.facts import Facts
@@ -229,3 +230,10 @@ def test_preflight_judges_round_trips_by_the_recorded_timing_and_learners(state)
         "--election-timeout": "5000",
         "--learner": "etcd-2",
     }
+
+
+def test_preflight_asks_the_machines_of_the_state(state, monkeypatch, capsys):
+    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial())
+    monkeypatch.setattr("etcd_component.ssh.client.run_once", lambda *_: (255, "", "it is off"))
+    assert run("preflight", "prod", state=state)[0] == 1
+    assert capsys.readouterr().out.count("not checked: it is off") == 3

@@ -76,5 +76,9 @@ def test_sample_on_nodes_names_cells_that_exist():
 
 
 def test_each_trouble_of_the_table_is_among_those_of_cells():
+    """No cell lets a CA expire. tests/live/test_expired_ca.py does, with nothing half done."""
     made = {each.value for each in (*TROUBLES, *KINDS)}
-    assert {each.value for each in Trouble} - made == {Trouble.NO_SPARE_VOTER.value}
+    assert {each.value for each in Trouble} - made == {
+        Trouble.NO_SPARE_VOTER.value,
+        Trouble.EXPIRED_CA.value,
+    }
