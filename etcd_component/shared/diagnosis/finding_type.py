@@ -51,7 +51,10 @@ class Trait(Flag):
 
 
 class Condition(Flag):
-    """A condition hides the findings that it explains, because their advice would mislead."""
+    """A condition hides the findings that it explains, because their advice would mislead.
+
+    Only RESTORE also hides findings about the cluster as a whole.
+    """
 
     NONE = 0
     FAILED_DISK = auto()

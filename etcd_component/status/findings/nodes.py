@@ -146,23 +146,15 @@ def node_findings(
         *file_findings(row, files, facts),
         *(row.repairable(VERSION_LINKED, text) for text in _version_problems(version, facts)),
     ]
-    findings = [
-        *start_findings(row, facts, rows, has_drift=bool(drift)),
-        *drift,
-        *unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes)),
-        *exporter_findings(row, files, facts),
-        *fence_findings(row, files, facts),
-        *former_tool_findings(row, facts),
-    ]
     if not files.rolled_out:
         message = "the last `pulumi up` ended before it had recorded this member's restart"
         yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
-        findings = [
-            finding
-            for finding in findings
-            if Condition.PENDING_RESTART not in finding.type.hidden_by
-        ]
-    yield from findings
+    yield from start_findings(row, facts, rows, has_drift=bool(drift))
+    yield from drift
+    yield from unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes))
+    yield from exporter_findings(row, files, facts)
+    yield from fence_findings(row, files, facts)
+    yield from former_tool_findings(row, facts)
 
 
 def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> Finding:

@@ -12,6 +12,16 @@ from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 
 
+def hide_by_pending_restarts(view: ClusterView) -> Iterator[Finding]:
+    """Omit what the next update fixes anyway, when it restarts the member."""
+    pending = {
+        each.name for each in view.cluster.members if each.files and not each.files.rolled_out
+    }
+    for finding in view.findings:
+        if not (finding.member in pending and Condition.PENDING_RESTART in finding.type.hidden_by):
+            yield finding
+
+
 def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
     """Omit what a restore causes or is about to fix, and the members that have missed one."""
     if view.cluster.restoring:

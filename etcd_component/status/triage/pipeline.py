@@ -11,7 +11,11 @@ from etcd_component.status.triage.explained_by_fault import (
     hide_by_lost_writes,
     hide_by_missing_mounts,
 )
-from etcd_component.status.triage.explained_by_operation import hide_by_restore, hide_by_unfinished
+from etcd_component.status.triage.explained_by_operation import (
+    hide_by_pending_restarts,
+    hide_by_restore,
+    hide_by_unfinished,
+)
 from etcd_component.status.triage.refused_edits import refusal_first
 from etcd_component.status.triage.situation import admitted
 from etcd_component.status.triage.symptoms import causes_first, defer_to_split_brain
@@ -29,6 +33,7 @@ def findings_of(view: ClusterView) -> tuple[Finding, ...]:
             hide_by_failed_disks,
             hide_by_missing_mounts,
             hide_by_failed_probes,
+            hide_by_pending_restarts,
             hide_by_restore,
         )
         view = _find(view, Stage.RESTORE)

@@ -9,7 +9,6 @@ from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.status.findings.finders import FINDERS, Stage
 from etcd_component.status.findings.unfinished import UNFINISHED
 from etcd_component.status.results import Finding, RemedyKind
-from etcd_component.status.triage import pipeline
 from tests.unit.source_code import PACKAGE, called, imports, sources
 
 
@@ -39,15 +38,24 @@ def used_names(trees):
 def test_every_function_that_finds_things_is_on_the_list():
     """A helper does not take the view, and another function calls it."""
     listed = {(each.__module__, each.__name__) for stage in Stage for each in FINDERS[stage]}
-    filters = {(each.__module__, name) for name, each in vars(pipeline).items() if callable(each)}
     used = used_names(users_of_findings().values())
-    for path, tree in trees("status/").items():
+    for path, tree in trees("status/findings/").items():
         module = f"{PACKAGE.name}.{path.removesuffix('.py').replace('/', '.')}"
-        for node in tree.body if path in users_of_findings() else ():
+        for node in tree.body:
             if isinstance(node, ast.FunctionDef) and "Finding" in ast.unparse(node.returns or node):
                 is_helper = node.name.startswith("_") or "ClusterView" not in ast.unparse(node.args)
-                runs = node.name in used if is_helper else (module, node.name) in listed | filters
+                runs = node.name in used if is_helper else (module, node.name) in listed
                 assert runs, f"add {node.name} of {path} to FINDERS"
+
+
+def test_no_finding_is_made_outside_the_folder_of_findings():
+    makers = {
+        path
+        for path, tree in users_of_findings().items()
+        if any(called(node) in {"Finding", "repairable", "rejoinable"} for node in ast.walk(tree))
+    }
+    assert makers
+    assert makers <= {*trees("status/findings/")}
 
 
 def test_every_type_is_a_constant_with_its_own_key_and_is_used():
