@@ -58,11 +58,17 @@ def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
     return str(key) if name == key or value not in (None, "") else f"{name}<hidden>"
 
 
+def masked(text: str) -> str:
+    """Cut off a text where a secret seems to begin, as in `password=x`."""
+    # A `Text` without a secret keeps its terms.
+    return _SECRET.sub(r"\1<hidden>", text) if _SECRET.search(text) else text
+
+
 def _without_secret(error: ConfigurationError) -> ConfigurationError:
     """The error, or one that gives only its place if a typing error has put a secret into it."""
     if not any(map(_SECRET.search, (error.location, error.problem, _URN.sub("URN", error.fix)))):
         return error
-    location = _SECRET.sub(r"\1<hidden>", error.location)
+    location = masked(error.location)
     name = "".join(re.findall(r"\b(\w+)<hidden>", location)) or "NAME"
     fix = f"write `{name}: VALUE` with a space, at the right depth; quote a value that has a comma"
     return ConfigurationError(location, "it is mistyped or misplaced, and may hold a secret", fix)

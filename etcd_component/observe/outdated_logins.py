@@ -25,7 +25,11 @@ def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
 def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
     """Try the logins of the members that leave in an update which takes back a destroy."""
     leaving = (each for plan in stack.clusters if plan.unfinished_destroy for each in plan.leaving)
-    return _outdated(stack, {each.node.login: [each.name] for each in leaving if each.node})
+    needed: dict[Login, list[str]] = {}
+    for each in leaving:
+        if each.node:
+            needed.setdefault(each.node.login, []).append(each.name)
+    return _outdated(stack, needed)
 
 
 def _outdated(plan: StackPlan, needed: Mapping[Login, Sequence[str]]) -> list[OutdatedLogin]:

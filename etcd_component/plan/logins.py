@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.model.errors import masked
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
@@ -20,10 +21,10 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
     essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
     for name, failed in plan.observed.refused_logins.items():
         if may_refuse and failed.kind in _CERTAIN and name in essential:
-            text = "its steps would fail, because " + failed.problem
+            text = "its steps would fail, because " + masked(failed.problem)
             yield Problem(name, text, failed.remedy, separator=". Fix: ")
         else:
-            text = "its steps will fail unless this is fixed: " + failed.problem
+            text = "its steps will fail unless this is fixed: " + masked(failed.problem)
             yield Problem(name, text, failed.remedy, is_warning=True)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
+from etcd_component.model.errors import masked
 from etcd_component.plan import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, Machine
 from etcd_component.plan.problem import Problem
@@ -48,13 +49,13 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
 
 
 def _not_ready(machine: Machine, answer: Answer) -> Problem:
-    text = Text("{name} is not ready yet ({problem})", name=machine.name, problem=answer.problem)
+    text = Text("{name} is not ready yet ({why})", name=machine.name, why=masked(answer.problem))
     return Problem("", text, answer.remedy, is_warning=True, separator="; if that lasts, ")
 
 
 def _unchecked(instance: Instance, answer: Answer) -> Problem:
     """Warn of a silent machine, because some clouds give a new machine the ID of the old one."""
-    text = Text("{name} cannot be checked ({problem})", name=instance.name, problem=answer.problem)
+    text = Text("{name} cannot be checked ({why})", name=instance.name, why=masked(answer.problem))
     advice = Text(
         "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
         number=instance.rejoin + 1,

@@ -1,0 +1,57 @@
+"""The checks of failed logins name all members concerned, and repeat no secret."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.observe import logins, outdated_logins
+from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.observations import Machine
+from etcd_component.plan.types import LeavingMember, UnfinishedDestroy
+from etcd_component.ssh.failures import Kind, failure
+from etcd_component.ssh.probe import Answer
+from tests.unit.checking import having_seen, in_run
+from tests.unit.plans import stack_plan_of
+from tests.unit.recording import cluster
+
+PRINTED = "+ export PGPASSWORD=hunter2; + exit 1"
+"""A login script with `set -x` prints this."""
+MODEL = cluster(1)
+(INSTANCE,) = MODEL.instances
+
+
+def message(stage, **seen):
+    plan = checked(having_seen(in_run(stack_plan_of(None, MODEL), is_preview=True), **seen), stage)
+    (problem,) = (*plan.refusals, *plan.warnings)
+    return str(problem)
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_a_warning_about_a_machine_hides_a_secret_that_it_printed(is_new):
+    node = replace(INSTANCE.node, resource_ids=frozenset({"vm"}))
+    answers = {Machine("etcd-1", node, INSTANCE, is_new): Answer(node.login, problem=PRINTED)}
+    assert "(+ export PGPASSWORD<hidden>)" in message(Stage.MACHINES, machines=answers)
+
+
+@pytest.mark.parametrize("kind", [Kind.SUDO, Kind.DENIED])
+def test_a_refused_login_hides_a_secret_and_keeps_its_remedy(kind):
+    failed = failure(PRINTED, by_hand(Action.OTHER, "mend it"), kind)
+    text = message(Stage.LOGINS, refused_logins={"etcd-1": failed})
+    assert "hunter2" not in text
+    assert text.endswith("mend it")
+
+
+def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypatch):
+    monkeypatch.setattr(logins, "outdated", lambda *_: "Permission denied")
+    stack = stack_plan_of(None, MODEL, cluster(1, "other"))
+    plans = tuple(
+        replace(
+            plan,
+            leaving=(LeavingMember(f"{plan.cluster.name}-2", INSTANCE.node, is_retained=False),),
+            unfinished_destroy=UnfinishedDestroy((), survivors=()),
+        )
+        for plan in stack.clusters
+    )
+    outdated = outdated_logins.of_leaving_members(replace(stack, clusters=plans))
+    assert "etcd-2 and other-2 on " in message(Stage.UNDO_DESTROY, outdated_logins=outdated)
