@@ -5,13 +5,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan import absent, preferred_leaders, requests
+from etcd_component.plan import absent, requests
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
 
@@ -46,11 +45,11 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     return marked, members
 
 
-def with_kept_preferences(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    """The cluster with the members marked that cannot be told of other preferred leaders."""
-    joined = previous.members
+def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
+    """Mark the members that cannot learn of other preferred leaders, after `with_absent_marked`."""
+    joined = {each.name for each in plan.staying}
     members = [each for each in cluster.present if each.name in joined and not each.is_absent]
-    outdated = [each for each in members if preferred_leaders.is_outdated(previous, cluster, each)]
+    outdated = [each for each in members if each.name in plan.zones.outdated_nodes]
     # If none answers, the fault may be in `ssh` here, which the provider does not use.
     if not outdated or not any(answers := for_each(_is_up, members)):
         return cluster

@@ -1,103 +1,121 @@
-"""Whether an update changes users, roles or passwords. Pure."""
+"""This module decides which users, roles and passwords an update changes."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
 from etcd_component.model import ROOT, Client, Cluster, Permission
-from etcd_component.plan import root_password
+from etcd_component.plan.access_types import (
+    AccessEntry,
+    AccessPlan,
+    CertLoginsPlan,
+    RootPasswordPlan,
+)
 from etcd_component.render import desired_state
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
+_Document = Mapping[str, Any]
+"""`desired_state.cluster_document` makes it."""
 
-def is_changed(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether it changes any of them. Configured passwords are not compared."""
+
+def planned(
+    previous: ClusterRecord, cluster: Cluster, root: RootPasswordPlan, logins: CertLoginsPlan
+) -> AccessPlan:
+    """Compare the declared users, roles and clients with those of the last update."""
     before, after = previous.declared, desired_state.cluster_document(cluster)
-    differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
-    return differs or switches_pruning(previous, cluster) or bool(new_passwords(previous, cluster))
-
-
-def switches_pruning(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether `etcd_unmanaged_access` changes."""
-    prunes = previous.access.prunes
-    return prunes != (cluster.settings.unmanaged_access == "remove")
-
-
-def switching_clients(previous: ClusterRecord, cluster: Cluster) -> list[Client]:
-    """The clients that change from a password to a login by certificate, or back."""
-    users = {*previous.declared.get("users", ())}
-    return [
-        client
-        for client in cluster.settings.clients
-        if users & ({client.name, client.name + CERT_SUFFIX} - {client.user.name})
+    old, new, clients = _entries(before), _entries(after), after["clients"]
+    generated, given = _newly_generated(previous, cluster), previous.access.given_passwords
+    configured = {user.name: user.password for user in cluster.all_users if user.password}
+    edited = [
+        name for name, password in configured.items() if given.get(name) not in {None, password}
     ]
+    switches_pruning = previous.access.prunes != (cluster.settings.unmanaged_access == "remove")
+    differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
+    return AccessPlan(
+        root=root,
+        cert_logins=logins,
+        turns_on_auth=cluster.settings.requires_login and previous.adoption.is_auth_off,
+        created=_grouped((each for each in new if each not in old), clients),
+        changed=_grouped((each for each in new if each in old and old[each] != new[each]), clients),
+        removed=_grouped((each for each in old if each not in new), _clients(before)),
+        dropped=tuple(_dropped(before, after)),
+        switching_clients=tuple(_switching_clients(before, cluster)),
+        password_changes=(*generated, *edited),
+        has_uncompared_passwords=any(given.get(name) is None for name in configured),
+        restricted_users=tuple(_restricted_users(before, after)),
+        restricts_roles=any(
+            _loses(_permissions(before, [role]), _permissions(after, [role]))
+            for role in before.get("roles", ())
+        ),
+        switches_pruning=switches_pruning,
+        has_changes=differs or switches_pruning or root.changes or bool(generated),
+    )
 
 
-def ended_cert_logins(previous: ClusterRecord, cluster: Cluster) -> list[str]:
-    """The clients that have logged in by certificate, and are removed or get a password."""
-    gone = {*previous.declared.get("users", ())}
-    gone -= {user.name for user in cluster.all_users}
-    return [declared_name(name) for name in sorted(gone) if name.endswith(CERT_SUFFIX)]
+def _entries(document: _Document) -> dict[AccessEntry, Any]:
+    """Return the roles of each user, and the permissions of each role."""
+    users, roles = document.get("users", {}), document.get("roles", {})
+    return {
+        **{AccessEntry("user", declared_name(name)): each for name, each in users.items()},
+        **{AccessEntry("role", name): each for name, each in roles.items()},
+    }
 
 
-def new_passwords(previous: ClusterRecord, cluster: Cluster) -> list[str]:
-    """The existing users that get the password of another generation, root first."""
-    users = previous.declared.get("users", ())
-    root = cluster.settings.root_password_generation
-    may_change = root > 1 and not root_password.is_repeated(previous, cluster)
-    # An interrupted update has recorded root's new password, and not set it.
-    is_unset = Operation.PASSWORD_ROTATION in previous.under_way
-    changes_root = may_change and (is_unset or root not in previous.access.root_passwords)
-    new = [
+def _clients(document: _Document) -> set[str]:
+    """Return the listed clients, and the names that are both a user and its only role."""
+    entries, roles = _entries(document), document.get("roles", ())
+    alike = {name for name in roles if entries.get(AccessEntry("user", name)) == [name]}
+    return alike.union(document.get("clients", ()))
+
+
+def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[AccessEntry, ...]:
+    """Replace the user and the role of each client with that client, and sort by kind."""
+    merged = (
+        AccessEntry("client", each.name) if each.name in clients else each for each in entries
+    )
+    return tuple(sorted(dict.fromkeys(merged), key=lambda each: each.kind))
+
+
+def _dropped(before: _Document, after: _Document) -> Iterator[AccessEntry]:
+    for kind in ("user", "role"):
+        for name in before.get(f"{kind}s", ()):
+            if name not in after[f"{kind}s"]:
+                yield AccessEntry(kind, name)
+
+
+def _switching_clients(before: _Document, cluster: Cluster) -> Iterator[Client]:
+    users = {*before.get("users", ())}
+    for client in cluster.settings.clients:
+        if users & ({client.name, client.name + CERT_SUFFIX} - {client.user.name}):
+            yield client
+
+
+def _newly_generated(previous: ClusterRecord, cluster: Cluster) -> list[str]:
+    """Return the existing users for which the update generates a password."""
+    return [
         user.name
         for user in cluster.all_users
         if user.has_password
         and user.password is None
-        and user.name in users
+        and user.name in previous.declared.get("users", ())
         and (user.name, user.password_generation) not in previous.access.generated
     ]
-    return ["root", *new] if changes_root else new
 
 
-def changed_passwords(previous: ClusterRecord, cluster: Cluster) -> list[str]:
-    """`new_passwords`, and the users with another configured one, if the state reveals that."""
-    configured = (
-        user.name
-        for user in cluster.all_users
-        if user.password
-        and previous.access.given_passwords.get(user.name) not in {None, user.password}
-    )
-    return [*new_passwords(previous, cluster), *configured]
-
-
-def restricted_users(previous: ClusterRecord, cluster: Cluster) -> list[str]:
-    """The users that stay, and had a permission that none of their new ones includes."""
-    before, after = previous.declared, desired_state.cluster_document(cluster)
-    return [
-        user
-        for user, roles in before.get("users", {}).items()
-        if user in after["users"]
-        and _loses(_permissions(before, roles), _permissions(after, after["users"][user]))
-    ]
-
-
-def restricts_roles(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether a role loses a permission or is removed. Unmanaged users may have it too."""
-    before, after = previous.declared, desired_state.cluster_document(cluster)
-    return any(
-        _loses(_permissions(before, [role]), _permissions(after, [role]))
-        for role in before.get("roles", ())
-    )
+def _restricted_users(before: _Document, after: _Document) -> Iterator[str]:
+    for user, former in before.get("users", {}).items():
+        roles = after["users"].get(user)
+        if roles is not None and _loses(_permissions(before, former), _permissions(after, roles)):
+            yield user
 
 
 def _loses(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
     new = [*after]
-    return not all(any(_includes(each, former) for each in new) for former in before)
+    return not all(any(_includes(each, former) for each in new) for former in {*before} - {*new})
 
 
-def _permissions(document: Mapping[str, Any], names: Iterable[str]) -> Iterator[Permission]:
-    """Those of some roles in a `cluster_document`, with reading and writing apart."""
+def _permissions(document: _Document, names: Iterable[str]) -> Iterator[Permission]:
+    """Yield the permissions of these roles, with reading and writing apart."""
     roles = {**document.get("roles", {}), ROOT: [["readwrite", "prefix", ""]]}
     for role in names:
         for access, *keys in roles.get(role, ()):
@@ -112,14 +130,3 @@ def _includes(outer: Permission, inner: Permission) -> bool:
     end, inner_end = end or first + b"\0", inner_end or inner_first + b"\0"
     ends_later = end == NO_END or NO_END != inner_end <= end
     return outer.access == inner.access and first <= inner_first and ends_later
-
-
-def removed(previous: ClusterRecord, cluster: Cluster) -> list[str]:
-    """The users and roles that are no longer declared, such as "user app"."""
-    before, after = previous.declared, desired_state.cluster_document(cluster)
-    return [
-        f"{kind} {name}"
-        for kind in ("user", "role")
-        for name in before.get(f"{kind}s", ())
-        if name not in after[f"{kind}s"]
-    ]

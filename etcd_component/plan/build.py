@@ -5,14 +5,29 @@ from dataclasses import replace
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.plan import (
+    access,
     adoption,
+    backup_first,
+    ca_renewal,
+    ca_rotation,
+    cert_logins,
+    certificates,
+    client_needs,
     failed_bootstrap,
     fencing,
     members,
+    preferred_leaders,
     requests,
     restore,
+    revocations,
+    root_password,
+    settings,
+    timers,
+    trust,
     unfinished_destroy,
 )
+from etcd_component.plan.access_types import AccessPlan
+from etcd_component.plan.pki_types import PkiPlan
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan, Mode, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
@@ -42,13 +57,15 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
     restoring = restore.planned(previous, cluster)
     restore_number = restore.last_number(previous, cluster, destroy)
     mode = _mode(previous, adopted)
-    declared = members.planned(previous, cluster, mode, restoring, restore_number, destroy)
+    bootstrap = failed_bootstrap.planned(previous, cluster, adopted, restore_number, destroy)
+    pki, users = _credentials(previous, cluster, now)
+    declared = members.planned(previous, cluster, mode, pki, restoring, restore_number, destroy)
     plan = ClusterPlan(
         cluster=cluster,
         previous=previous,
         now=now,
         mode=mode,
-        bootstrap=failed_bootstrap.planned(previous, cluster, adopted, restore_number, destroy),
+        bootstrap=bootstrap,
         members=declared,
         leaving=members.leaving(previous, cluster),
         lost=members.lost(previous, cluster, restoring),
@@ -61,8 +78,45 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
         fencing=fencing.planned(previous, cluster),
         unfinished_destroy=destroy,
         adoption=adopted,
+        pki=pki,
+        access=users,
+        settings=settings.planned(previous, cluster),
+        zones=preferred_leaders.planned(previous, cluster),
+        timers=timers.planned(previous, cluster),
+        backup_first=backup_first.planned(previous, cluster, bootstrap),
     )
-    return replace(plan, operations=tuple(requests.asked(plan)))
+    return replace(
+        plan,
+        operations=tuple(requests.asked(plan)),
+        client_needs=tuple(client_needs.planned(plan)),
+        reads_clock=_reads_clock(plan),
+    )
+
+
+def _credentials(
+    previous: ClusterRecord, cluster: Cluster, now: float
+) -> tuple[PkiPlan, AccessPlan]:
+    """Plan both together, because logins depend on the CAs, and certificates on the logins."""
+    trusted = trust.planned(previous, cluster.settings, now)
+    logins = cert_logins.planned(previous, cluster, trusted)
+    users = access.planned(previous, cluster, root_password.planned(previous, cluster), logins)
+    revoked, switching = revocations.planned(previous, cluster), users.switching_clients
+    pki = PkiPlan(
+        trust=trusted,
+        expired_ca=ca_renewal.expired(previous.pki, cluster.settings, now),
+        rotation=ca_rotation.planned(previous.pki, cluster),
+        certificates=certificates.planned(previous.pki, cluster, trusted, revoked, switching, now),
+        revocations=revoked,
+        token_key=trust.token_key(previous.pki, cluster),
+    )
+    return pki, users
+
+
+def _reads_clock(plan: ClusterPlan) -> bool:
+    """Each attempt to bootstrap, claim a node, restore or undo a destroy reads the clock again."""
+    bootstraps = plan.previous.founders is None or plan.bootstrap.is_corrected
+    has_new_node = any(each.node.is_new for each in plan.present)
+    return bool(bootstraps or has_new_node or plan.restore or plan.unfinished_destroy)
 
 
 def _mode(previous: ClusterRecord, adopted: AdoptionPlan | None) -> Mode:

@@ -1,4 +1,4 @@
-"""The steps of a CA rotation: which are complete, and which come too early.
+"""This module decides which steps of a CA rotation are complete, and which come too early.
 
 First all members trust the new CA too, then it signs all certificates, then the old CA is removed.
 Each step is one edit and one update.
@@ -11,13 +11,14 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, ca_use, ca_way
+from etcd_component.plan.pki_types import RotationPlan
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.pki import PkiRecord
 
 
 def signer_label(cluster: Cluster) -> str:
-    """The label of the CA that is to have issued every certificate in use.
+    """Return the label of the CA that is to have issued every certificate in use.
 
     Empty while members keep their certificates, because another CA issues those of clients.
     """
@@ -26,57 +27,61 @@ def signer_label(cluster: Cluster) -> str:
 
 
 def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
-    """The labels of the CAs that every member is to trust; empty if there is only one."""
+    """Return the labels of the CAs that every member is to trust; empty if there is only one."""
     labels = tuple(map(cluster.settings.label_of, cluster.settings.authorities))
     return labels if len(labels) > 1 else ()
 
 
-def takes_a_step(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether a running cluster is to trust other CAs, or to get another signer."""
-    pki, signer, trusted = previous.pki, signer_label(cluster), trusted_labels(cluster)
-    changes_signer = bool(signer) and signer not in pki.signing
-    changes_trust = bool(trusted) and trusted not in pki.trusted
-    return pki.is_certified and (changes_signer or changes_trust)
-
-
-def skips_steps(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether the edit would cut off members or clients. A new cluster has none."""
-    return previous.pki.is_certified and bool(
-        _early_signer(previous, cluster) or _early_removal(previous, cluster)
+def planned(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
+    """Decide which steps are complete afterwards. None becomes so while an instance is left out."""
+    signer, trusted = signer_label(cluster), trusted_labels(cluster)
+    is_new_signer = bool(signer) and signer not in pki.signing
+    is_new_trust = bool(trusted) and trusted not in pki.trusted
+    misses_one = any(instance.is_absent for instance in cluster.instances)
+    return RotationPlan(
+        takes_step=pki.is_certified and (is_new_signer or is_new_trust),
+        is_certified=pki.is_certified or not misses_one,
+        signer="" if misses_one and is_new_signer else signer,
+        trusted=() if misses_one and is_new_trust else trusted,
     )
+
+
+def skips_steps(plan: ClusterPlan) -> bool:
+    """Tell whether the edit would cut off members or clients. A new cluster has none."""
+    return plan.previous.pki.is_certified and bool(_early_signer(plan) or _early_removal(plan))
 
 
 def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an edit that skips steps of a rotation, and name all of them."""
-    previous, cluster = plan.previous, plan.cluster
-    if not skips_steps(previous, cluster):
+    cluster = plan.cluster
+    if not skips_steps(plan):
         return
-    early_signer = _early_signer(previous, cluster)
+    early_signer = _early_signer(plan)
     if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
         yield _other_issuer(plan)
     else:
-        steps = ca_way.way(previous, cluster, may_sign=_may_sign(previous, cluster))
-        yield Problem(plan.place, early_signer or _early_removal(previous, cluster), steps)
+        steps = ca_way.way(plan, may_sign=_may_sign(plan))
+        yield Problem(plan.place, early_signer or _early_removal(plan), steps)
 
 
-def _may_sign(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether all members have run with the declared signer beside another CA, and still do."""
-    signer = cluster.settings.signer
-    label = cluster.settings.label_of(signer)
+def _may_sign(plan: ClusterPlan) -> bool:
+    """Tell whether all members have run with the signer beside another CA, and still do."""
+    signer = plan.cluster.settings.signer
+    label = plan.cluster.settings.label_of(signer)
     return (
-        any(label in labels for labels in previous.pki.trusted)
-        and ca_use.is_on_all_members(previous, cluster, signer)
+        any(label in labels for labels in plan.previous.pki.trusted)
+        and ca_use.is_on_all_members(plan, signer)
         # Members trust a postdated signer only once they have restarted with its renewal.
-        and not ca_renewal.signer_is_postdated(previous, cluster)
+        and not ca_renewal.signer_is_postdated(plan)
     )
 
 
-def _early_signer(previous: ClusterRecord, cluster: Cluster) -> str:
-    """Why the declared CA cannot begin to sign; empty if it can, or signs already."""
-    pki, settings = previous.pki, cluster.settings
-    if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(previous, cluster):
+def _early_signer(plan: ClusterPlan) -> str:
+    """Say why the declared CA cannot begin to sign; empty if it can, or signs already."""
+    pki, cluster, settings = plan.previous.pki, plan.cluster, plan.cluster.settings
+    if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(plan):
         return ""
-    if trusted_labels(cluster) in pki.trusted and _may_sign(previous, cluster):
+    if trusted_labels(cluster) in pki.trusted and _may_sign(plan):
         return ""
     if len(settings.authorities) > 1:
         return Text(
@@ -92,12 +97,12 @@ def _early_signer(previous: ClusterRecord, cluster: Cluster) -> str:
     )
 
 
-def _early_removal(previous: ClusterRecord, cluster: Cluster) -> str:
-    """Why a CA must stay although another one is on record as the signer; else empty."""
-    if not previous.pki.trusted:
+def _early_removal(plan: ClusterPlan) -> str:
+    """Say why a CA must stay although another one is on record as the signer; else empty."""
+    if not plan.previous.pki.trusted:
         return ""
-    declared = cluster.settings.authorities
-    dropped = [str(each) for each in ca_use.in_use(previous, cluster) if each not in declared]
+    declared = plan.cluster.settings.authorities
+    dropped = [str(each) for each in ca_use.in_use(plan) if each not in declared]
     if not dropped:
         return ""
     return Text(

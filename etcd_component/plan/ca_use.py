@@ -1,28 +1,25 @@
-"""Which CAs a cluster relies on, wherever an update of a rotation has stopped. Pure.
+"""This module finds the CAs that a cluster relies on, wherever a rotation has stopped.
 
 The records of completed steps do not show that: they stay until a later step is complete.
 """
 
-import time
-
-from etcd_component.model import EXTERNAL, Authority, Cluster
-from etcd_component.plan.trust import authority_pem
+from etcd_component.model import EXTERNAL, Authority
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
-from etcd_component.state.records.cluster import ClusterRecord
 
 
 def of_label(label: str) -> Authority:
-    """The CA with this name in the state; see `Settings.label_of`."""
+    """Return the CA with this name in the state; see `Settings.label_of`."""
     return int(label) if label.isdecimal() else EXTERNAL
 
 
-def in_use(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
-    """The valid CAs that have signed a certificate which a member or a client may have.
+def in_use(plan: ClusterPlan) -> list[Authority]:
+    """Return the valid CAs that have signed a certificate which a member or a client may have.
 
     A node may have installed the one that was issued for it, although its step was interrupted.
     """
-    pki = previous.pki
-    members = [each.name for each in cluster.present if each.name in previous.members]
+    previous, pki = plan.previous, plan.previous.pki
+    members = [each.name for each in plan.staying]
     chains = (*pki.signers, *(pki.certificate(name).chain for name in members))
     files = (previous.of(name).pki.get("server.crt", "") for name in members)
     signers = [*filter(None, map(certificates.first, chains))]
@@ -30,7 +27,7 @@ def in_use(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
 
     def has_signed(pem: str) -> bool:
         ca = certificates.first(pem)
-        if ca is None or certificates.is_out_of_date(pem, time.time()):
+        if ca is None or certificates.is_out_of_date(pem, plan.now):
             return False
         return any(map(ca.is_same_ca, signers)) or any(map(ca.may_have_signed, installed))
 
@@ -40,9 +37,9 @@ def in_use(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
     return [authority for authority, pem in pems.items() if has_signed(pem or "")]
 
 
-def is_on_all_members(previous: ClusterRecord, cluster: Cluster, authority: Authority) -> bool:
-    """Whether no update has begun to take a declared CA from the members."""
-    ca = certificates.first(authority_pem(previous, cluster, authority))
-    installed = (previous.of(each.name).pki.get("ca.crt", "") for each in cluster.present)
+def is_on_all_members(plan: ClusterPlan, authority: Authority) -> bool:
+    """Tell whether no update has begun to take a declared CA from the members."""
+    previous, ca = plan.previous, certificates.first(plan.pki.trust.pems[authority])
+    installed = (previous.of(each.name).pki.get("ca.crt", "") for each in plan.present)
     bundles = filter(None, map(certificates.parse, (previous.pki.bundle, *installed)))
     return ca is None or all(any(map(ca.is_same_ca, bundle)) for bundle in bundles)

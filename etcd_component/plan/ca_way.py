@@ -6,7 +6,8 @@ from typing import Final
 from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import EXTERNAL, Authority, Cluster
-from etcd_component.plan import ca_use, cert_logins
+from etcd_component.plan import ca_use
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
 _FILES: Final = by_hand(Action.OTHER, "give all clients their files")
@@ -18,16 +19,16 @@ _EXCHANGE: Final = Remedy(
 )
 
 
-def way(previous: ClusterRecord, cluster: Cluster, *, may_sign: bool) -> Remedy:
+def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
     """The updates that replace an edit which skips steps of a rotation.
 
     `may_sign`: whether all members run with the declared signer among their trusted CAs.
     """
-    settings, signer = cluster.settings, _present_signer(previous)
+    settings, signer = plan.cluster.settings, _present_signer(plan.previous)
     if signer == EXTERNAL == settings.signer and not may_sign:
         return _EXCHANGE
-    updates = _updates(previous, cluster, signer, may_sign=may_sign)
-    if EXTERNAL in _needed(previous, cluster, signer) and not settings.ca_cert:
+    updates = _updates(plan, signer, may_sign=may_sign)
+    if EXTERNAL in _needed(plan, signer) and not settings.ca_cert:
         return Remedy(
             "restore {ca_cert} and any {ca_key}; {updates}",
             ca_cert=Edit("etcd_ca_cert", Change.REVERT),
@@ -37,10 +38,8 @@ def way(previous: ClusterRecord, cluster: Cluster, *, may_sign: bool) -> Remedy:
     return Remedy("{updates}", updates=join("; ", updates))
 
 
-def _updates(
-    previous: ClusterRecord, cluster: Cluster, signer: Authority, *, may_sign: bool
-) -> Iterator[Remedy]:
-    settings, needed = cluster.settings, _needed(previous, cluster, signer)
+def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterator[Remedy]:
+    previous, settings, needed = plan.previous, plan.cluster.settings, _needed(plan, signer)
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
         # The lines were deleted after a rotation. Another CA 1 would gain nothing.
@@ -50,7 +49,7 @@ def _updates(
         yield _update(_listed(previous, needed), max(needed, key=_number))
         yield _FILES + ". Members cannot return to a CA without its key, so keep these settings"
         return
-    if cert_logins.turns_on(previous, cluster) or cert_logins.turns_off(previous, cluster):
+    if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
         # That setting changes only in an update that adds no CA.
         yield _update(needed, signer)
     missing = (each for each in needed if each not in settings.authorities)
@@ -59,7 +58,7 @@ def _updates(
         yield from (_update(listed, signer), _FILES)
     yield from (_update(listed, settings.signer), _FILES)
     if {*listed} != {*settings.authorities}:
-        yield _last_update(cluster)
+        yield _last_update(plan.cluster)
 
 
 def _update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
@@ -96,8 +95,8 @@ def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Aut
     return next(fitting, needed)
 
 
-def _needed(previous: ClusterRecord, cluster: Cluster, signer: Authority) -> tuple[Authority, ...]:
-    return tuple(dict.fromkeys((signer, *ca_use.in_use(previous, cluster))))
+def _needed(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
+    return tuple(dict.fromkeys((signer, *ca_use.in_use(plan))))
 
 
 def _present_signer(previous: ClusterRecord) -> Authority:

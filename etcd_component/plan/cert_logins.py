@@ -1,4 +1,4 @@
-"""When a cluster can allow logins by certificate. Pure.
+"""This module decides when a cluster can allow logins by certificate.
 
 etcd then takes the common name of every trusted certificate for a login. An ordinary CA has named
 all its certificates, former generations included. So no member may ever have that setting and such
@@ -10,11 +10,13 @@ from typing import Final
 
 from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
+from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
 from etcd_component.plan import ca_renewal
+from etcd_component.plan.access_types import CertLoginsPlan
+from etcd_component.plan.pki_types import TrustPlan
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.trust import is_for_logins
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
@@ -23,28 +25,28 @@ _PAGE: Final = "`etcd-cluster help certificate-logins`"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 
-def turns_on(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether the update allows them, and no member has that setting yet."""
-    return cluster.settings.allows_cert_logins and not _is_applied(previous)
-
-
-def turns_off(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether the update ends them, and a member still has that setting."""
-    return not cluster.settings.allows_cert_logins and _is_applied(previous)
-
-
-def unfit_authorities(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
-    """The declared CAs that are not for logins, if a member allows such logins now."""
-    return _ordinary(previous, cluster) if _is_applied(previous) else []
+def planned(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> CertLoginsPlan:
+    """Compare the setting with that of the members, and the clients with the recorded users."""
+    is_wanted = cluster.settings.allows_cert_logins
+    is_applied = any(each.allows_cert_logins for each in previous.installed)
+    users = {*previous.declared.get("users", ())}
+    clients = (each for each in cluster.settings.clients if each.login == "certificate")
+    gone = sorted(users - {user.name for user in cluster.all_users})
+    return CertLoginsPlan(
+        turns_on=is_wanted and not is_applied,
+        turns_off=is_applied and not is_wanted,
+        unfit_cas=trust.ordinary if is_applied else (),
+        beginning=tuple(each.name for each in clients if each.user.name not in users),
+        ending=tuple(declared_name(name) for name in gone if name.endswith(CERT_SUFFIX)),
+    )
 
 
 def ordinary_ca(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an update in which a member could take an ordinary certificate for a login."""
-    previous, cluster = plan.previous, plan.cluster
-    settings, ordinary = cluster.settings, _ordinary(previous, cluster)
-    runs = bool(previous.members or settings.adopt)
-    if turns_on(previous, cluster) and runs:
-        if ordinary or not all(map(are_for_logins, _installed(previous, cluster))):
+    settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
+    runs = bool(plan.previous.members or settings.adopt)
+    if plan.access.cert_logins.turns_on and runs:
+        if ordinary or not all(map(are_for_logins, _installed(plan))):
             yield _not_yet(plan)
     elif ordinary and settings.allows_cert_logins:
         yield _unfit(plan, ordinary[0])
@@ -91,7 +93,7 @@ def only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _next_step(plan: ClusterPlan) -> str:
-    settings, ordinary = plan.cluster.settings, _ordinary(plan.previous, plan.cluster)
+    settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
     new = [each for each in settings.authorities if each not in ordinary]
     if not ordinary:
         return Text("you can set {etcd_cert_logins:true}")
@@ -104,21 +106,11 @@ def _next_step(plan: ClusterPlan) -> str:
     )
 
 
-def _ordinary(previous: ClusterRecord, cluster: Cluster) -> list[Authority]:
-    """Those of the declared CAs that are not for logins."""
-    declared = cluster.settings.authorities
-    return [each for each in declared if not is_for_logins(previous, cluster, each)]
-
-
-def _is_applied(previous: ClusterRecord) -> bool:
-    return any(each.allows_cert_logins for each in previous.installed)
-
-
-def _installed(previous: ClusterRecord, cluster: Cluster) -> set[str]:
-    """PEM of the CAs that a member may have on its disk before the update."""
-    on_nodes = {previous.of(each.name).pki.get("ca.crt", "") for each in cluster.present}
-    bundle = previous.pki.bundle
-    return {*on_nodes, bundle, *previous.pki.signers} - {""}
+def _installed(plan: ClusterPlan) -> set[str]:
+    """Return the PEM of the CAs that a member may have on its disk before the update."""
+    previous = plan.previous
+    on_nodes = {previous.of(each.name).pki.get("ca.crt", "") for each in plan.present}
+    return {*on_nodes, previous.pki.bundle, *previous.pki.signers} - {""}
 
 
 def _not_yet(plan: ClusterPlan) -> Problem:
@@ -128,7 +120,7 @@ def _not_yet(plan: ClusterPlan) -> Problem:
         risk=_RISK,
     )
     signers = plan.previous.pki.signers
-    if all(map(are_for_logins, signers)) and not _ordinary(plan.previous, plan.cluster):
+    if all(map(are_for_logins, signers)) and not plan.pki.trust.ordinary:
         step = Remedy("run {up} to remove that CA", up=UP)
     else:
         step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.plan import access, ca_renewal, requests
+from etcd_component.plan import requests
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Request
 from etcd_component.shared.operations import table
@@ -57,16 +57,17 @@ def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
 
 def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse what the table holds back while the CA has expired, in one message for all edits."""
-    if not ca_renewal.has_expired(plan.previous):
+    expired = plan.pki.expired_ca
+    if expired is None:
         return
     situation = Situation(troubles=frozenset({Trouble.EXPIRED_CA}))
-    cure = () if ca_renewal.stays_expired(plan.cluster) else (Operation.REPLACE_CA,)
+    cure = (Operation.REPLACE_CA,) if expired.is_replaced else ()
     running = plan.previous.release
     ruling = table.decide(situation, Operation.VERSION_CHANGE, cure)
     if running and running.version != plan.cluster.settings.version and ruling.is_refused:
         text = Text(
             "{fault}, so no backup can be taken before {etcd_version} changes",
-            fault=ca_renewal.fault(plan.previous),
+            fault=expired.fault,
         )
         keep = Remedy(
             'keep "{version}" until an update has replaced the CA',
@@ -90,6 +91,6 @@ def _needing_etcd(plan: ClusterPlan) -> list[Operation]:
         Operation.RESTORE: plan.restore is not None,
         Operation.REPAIR: any(each.is_repair_raised for each in plan.present),
         Operation.REJOIN: any(each.is_rejoin_raised for each in plan.present),
-        Operation.ACCESS_CHANGE: access.is_changed(plan.previous, plan.cluster),
+        Operation.ACCESS_CHANGE: plan.access.has_changes,
     }
     return [operation for operation, is_asked in asked.items() if is_asked]

@@ -5,7 +5,6 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_rotation
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
@@ -46,7 +45,7 @@ def _named(machines: Sequence[LeftBehind]) -> str:
 def _effects(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
     if _changes_peer_port(plan):
         yield "With another peer port, they CANNOT BE FENCED any more."
-    if ca_rotation.takes_a_step(plan.previous, plan.cluster):
+    if plan.pki.rotation.takes_step:
         yield "Once another CA signs, they CANNOT BE FENCED any more."
     if changes := [*_of_members(plan, machines)]:
         yield (

@@ -5,7 +5,8 @@ from types import MappingProxyType
 
 from etcd_component import render
 from etcd_component.model import Cluster, Instance, Node
-from etcd_component.plan import moves, nodes, trust
+from etcd_component.plan import moves, nodes
+from etcd_component.plan.pki_types import PkiPlan
 from etcd_component.plan.types import (
     LeavingMember,
     MemberAction,
@@ -24,13 +25,14 @@ def planned(
     previous: ClusterRecord,
     cluster: Cluster,
     mode: Mode,
+    pki: PkiPlan,
     restore: RestorePlan | None,
     restore_number: int,
     destroy: UnfinishedDestroy | None,
 ) -> Mapping[str, MemberPlan]:
     """Plan each declared instance."""
     version, arrival = cluster.settings.version, _arrival(previous, cluster, mode)
-    trusted = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
+    trusted = pki.trust.bundle, pki.token_key.public_key
     declared = {instance.name for instance in cluster.instances}
     # Members leave after all others have joined, so one edit may replace a whole cluster.
     former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]

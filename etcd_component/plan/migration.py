@@ -5,11 +5,11 @@ Pulumi deletes with the scripts in the state, and a converted one has none yet.
 
 from collections.abc import Iterator
 
-from etcd_component.model import Cluster, Monitor, resource_names
+from etcd_component.model import Monitor, resource_names
 from etcd_component.model.words import join_words
-from etcd_component.plan import access, scope
+from etcd_component.plan import scope
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -24,7 +24,7 @@ def pending(previous: StackRecord) -> list[str]:
 def early_removal(plan: StackPlan) -> Iterator[Problem]:
     """Refuse any removal. The monitor counts only if no other call can declare it."""
     previous, monitor = scope.concerned(plan), plan.configuration.monitor
-    declared = {cluster.name: cluster for cluster in plan.configuration.clusters}
+    declared = {each.cluster.name: each for each in plan.clusters}
     names = pending(previous)
     removed = [
         each for name in names for each in _removed(previous.cluster(name), declared.get(name))
@@ -41,15 +41,14 @@ def early_removal(plan: StackPlan) -> Iterator[Problem]:
         )
 
 
-def _removed(previous: ClusterRecord, cluster: Cluster | None) -> Iterator[tuple[str, Operation]]:
-    if cluster is None:
+def _removed(previous: ClusterRecord, plan: ClusterPlan | None) -> Iterator[tuple[str, Operation]]:
+    if plan is None:
         yield f"cluster {previous.name}", Operation.DESTROY
         return
-    declared = {instance.name for instance in cluster.instances}
     for instance in previous.installed:
-        if instance.name not in declared:
+        if instance.name not in plan.members:
             yield instance.name, Operation.SHRINK
-    for each in sorted(access.removed(previous, cluster)):
+    for each in sorted(map(str, plan.access.dropped)):
         yield each, Operation.REMOVE_ACCESS
 
 

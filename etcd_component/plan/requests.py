@@ -7,11 +7,8 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.words import join_words
 from etcd_component.plan import (
     absent,
-    access,
     ca_rotation,
-    cert_logins,
     moves,
-    revocations,
 )
 from etcd_component.plan.types import ClusterPlan, MemberAction, Request, names_of
 from etcd_component.shared.members import version
@@ -46,7 +43,7 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
     That does not hold for a client that is declared again.
     """
     previous, cluster = plan.previous, plan.cluster
-    ending, _ = revocations.pending(previous, cluster)
+    ending = plan.pki.revocations.ending
     if not ending or any(each.name in ending for each in cluster.settings.clients):
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
@@ -161,25 +158,22 @@ def _of_settings(plan: ClusterPlan) -> Iterator[Request]:
     if any(absent.has_lower_quota(previous, cluster, each) for each in cluster.present):
         yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
     # An edit that skips steps has a refusal of its own, which names them all.
-    if ca_rotation.takes_a_step(previous, cluster) and not ca_rotation.skips_steps(
-        previous, cluster
-    ):
+    if plan.pki.rotation.takes_step and not ca_rotation.skips_steps(plan):
         yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
-    if cert_logins.turns_on(previous, cluster):
+    if plan.access.cert_logins.turns_on:
         yield Request(Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on"))
     if moves.changes_peer_port(previous, cluster):
         yield Request(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
 
 
 def _of_access(plan: ClusterPlan) -> Iterator[Request]:
-    previous, cluster = plan.previous, plan.cluster
-    if cert_logins.turns_off(previous, cluster):
+    if plan.access.cert_logins.turns_off:
         yield Request(Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off"))
-    unfit = cert_logins.unfit_authorities(previous, cluster)
-    if unfit and not ca_rotation.skips_steps(previous, cluster):
+    unfit = plan.access.cert_logins.unfit_cas
+    if unfit and not ca_rotation.skips_steps(plan):
         yield Request(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
-    if previous.members:
-        if "root" in access.new_passwords(previous, cluster):
+    if plan.previous.members:
+        if plan.access.root.changes:
             yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")
-        removed = access.removed(previous, cluster)
+        removed = [*map(str, plan.access.dropped)]
         yield from _named(Operation.REMOVE_ACCESS, removed, "cannot be removed")

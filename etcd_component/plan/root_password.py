@@ -1,4 +1,4 @@
-"""A generation of root's password that cannot follow on the last one. Pure."""
+"""This module decides whether root's password changes, and refuses a change that cannot work."""
 
 from collections.abc import Iterator
 
@@ -6,9 +6,28 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan import adoption
+from etcd_component.plan.access_types import RootPasswordPlan
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
+    """Compare the declared generation and password with those in the state."""
+    given, number = cluster.settings.root_password, cluster.settings.root_password_generation
+    passwords = previous.access.root_passwords
+    # An interrupted update may have recorded the new password, and not set it.
+    is_unset = number not in passwords or Operation.PASSWORD_ROTATION in previous.under_way
+    is_repeated = given == passwords.get(number - 1, "")
+    is_edited = bool(given) and recorded(previous, cluster) not in {"", given}
+    return RootPasswordPlan(
+        changes=number > 1 and is_unset and not is_repeated,
+        is_first=not previous.owner,
+        is_recorded=number in passwords,
+        is_corrected=is_edited and adoption.is_undecided(previous, cluster),
+        releases_next=number + 1 in previous.access.protected_generations,
+    )
 
 
 def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
@@ -24,16 +43,9 @@ def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
         yield problem
 
 
-def is_repeated(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether the configured password is known to be that of the generation before."""
-    given, number = cluster.settings.root_password, cluster.settings.root_password_generation
-    return number > 1 and given == recorded(previous, cluster, number - 1)
-
-
-def recorded(previous: ClusterRecord, cluster: Cluster, generation: int = 0) -> str:
-    """The password in the state for a generation, else the configured one; empty if unknown."""
-    generation = generation or cluster.settings.root_password_generation
-    return previous.access.root_passwords.get(generation, "")
+def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
+    """Return the state's password of the declared generation. It is empty if unknown."""
+    return previous.access.root_passwords.get(cluster.settings.root_password_generation, "")
 
 
 def unknown_former(cluster: Cluster) -> Problem:

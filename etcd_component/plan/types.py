@@ -11,9 +11,12 @@ from typing import NamedTuple
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
+from etcd_component.plan.access_types import AccessPlan, ClientNeed
 from etcd_component.plan.observations import Observations
+from etcd_component.plan.pki_types import PkiPlan
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.run_context import RunContext
+from etcd_component.plan.settings_types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
@@ -277,8 +280,17 @@ class ClusterPlan:
     fencing: FencingPlan
     unfinished_destroy: UnfinishedDestroy | None
     adoption: AdoptionPlan | None
+    pki: PkiPlan
+    access: AccessPlan
+    settings: SettingsPlan
+    zones: ZonesPlan
+    timers: TimersPlan
+    backup_first: BackupFirstPlan
     operations: tuple[Request, ...] = ()
-    """The table is asked about these. They follow from the other fields."""
+    """The table is asked about these. They follow from the fields above, like the next two."""
+    client_needs: tuple[ClientNeed, ...] = ()
+    reads_clock: bool = False
+    """A step needs the present time of the machine that runs Pulumi."""
 
     @property
     def place(self) -> str:

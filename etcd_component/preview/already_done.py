@@ -7,7 +7,6 @@ import hashlib
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.plan import trust
 from etcd_component.plan.types import ClusterPlan, MemberPlan, names_of
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
@@ -74,7 +73,7 @@ def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
 def _is_current(plan: ClusterPlan, member: MemberPlan, facts: Facts) -> bool:
     """Tell whether a member runs with what the update installs. New token keys restart it."""
     previous, cluster = plan.previous, plan.cluster
-    bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
+    bundle, key = plan.pki.trust.bundle, plan.pki.token_key.public_key
     if bundle is None or key is None or facts.unit != "active":
         return False
     if previous.of(member.name).pki.get("token.pub", key).strip() != key.strip():

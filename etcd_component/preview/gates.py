@@ -12,7 +12,6 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import reconnect
@@ -34,7 +33,7 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
         return
     if plan.restore and (reason := _restore(report, plan)):
         yield reason
-    if plan.restore or ca_renewal.replaces_expired(plan.previous, plan.cluster):
+    if plan.restore or plan.pki.replaces_expired_ca:
         return
     if report.sides:
         wanted = plan.cluster.settings.quota_bytes

@@ -61,7 +61,8 @@ def leaving(
             unasked = {each.name for each in removed} - handed_back.keys()
             if whole and unasked & {*previous.cluster(name).adoption.from_other_tool}:
                 clauses.append("only members that were handed back keep running with their data")
-            yield join("; ", [*clauses, *retained.if_deleted_with(removed)])
+            unless = retained.if_deleted_with(each.deleted_with for each in removed)
+            yield join("; ", [*clauses, *unless])
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _named(lost),

@@ -3,7 +3,7 @@
 With them Pulumi shows a resource as deleted, but does not run its deletion.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
@@ -13,7 +13,6 @@ from etcd_component.plan.retained import STATE_ONLY, real_removal
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
-from etcd_component.state.records.machine import MachineRecord
 
 
 def of_members(previous: ClusterRecord, cluster: Cluster, kept: Sequence[InstanceRecord]) -> str:
@@ -47,9 +46,9 @@ def of_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
     return Text("{what}. {way}", what=what, way=real_removal("the cluster"))
 
 
-def if_deleted_with(machines: Sequence[MachineRecord]) -> Iterator[str]:
+def if_deleted_with(resources: Iterable[str]) -> Iterator[str]:
     """A clause if the uninstall depends on a resource of the program, whose fate is unknown."""
-    if others := sorted({each.deleted_with for each in machines} - {""}):
+    if others := sorted({*resources} - {""}):
         yield (
             f"but if Pulumi deletes {' or '.join(others)} too, as a destroy does, nothing is"
             " uninstalled, deleted or saved there (deleted_with)"

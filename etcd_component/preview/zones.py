@@ -6,20 +6,17 @@ from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.plan.types import ClusterPlan
 
 
-def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """Parts of the summary, for the zones of a running cluster that change."""
-    before, after = previous.zones, Zones.of(cluster)
-    moved = [
-        each.name for each in cluster.present if each.zone != before.by_instance.get(each.name)
-    ]
-    for zone in (*after.names(moved), None):
-        if names := after.within(zone, moved):
+def changes(plan: ClusterPlan) -> Iterator[str]:
+    """Name the zones of a running cluster that change."""
+    zones, reassigned = Zones.of(plan.cluster), plan.zones.reassigned
+    for zone in (*zones.names(reassigned), None):
+        if names := zones.within(zone, reassigned):
             yield f"{join_words(names)} {'are' if names[1:] else 'is'} now in {_described(zone)}"
-    if before.leader != after.leader:
-        yield f"handovers of the leadership now prefer {_described(after.leader)}"
+    if plan.zones.changes_leader_zone:
+        yield f"handovers of the leadership now prefer {_described(zones.leader)}"
 
 
 def _described(zone: str | None) -> str:

@@ -6,11 +6,10 @@ import pulumi
 from pulumi_command import local
 
 from etcd_component.model import Client as Model
-from etcd_component.model import Cluster, resource_names, resource_types
-from etcd_component.plan import revocations
+from etcd_component.model import resource_names, resource_types
+from etcd_component.plan.pki_types import CertificatePlan
 from etcd_component.resources import ordering
 from etcd_component.resources.pki import Identity, Pki, Revoked
-from etcd_component.state.records.cluster import ClusterRecord
 
 
 class Client(pulumi.ComponentResource):
@@ -24,22 +23,14 @@ class Client(pulumi.ComponentResource):
     revoked: pulumi.Output[list[Revoked]]
     """Every certificate of the client's revoked generations."""
 
-    def __init__(
-        self, args: Model, cluster: Cluster, previous: ClusterRecord, opts: pulumi.ResourceOptions
-    ) -> None:
+    def __init__(self, args: Model, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> None:
         """Register the serial numbers of all generations but the current one."""
-        name = resource_names.client(cluster.name, args.name)
-        super().__init__(resource_types.CLIENT, name, None, opts)
-        self._model = args
-        self._prefix = name
-        self._key_name = revocations.key_name(previous, cluster, args)
-        # Higher ones too: the certificates of a generation stay valid if its edit is undone.
-        recorded = previous.pki.issued(args.name).generations
-        others = {*range(1, args.cert_generation), *recorded} - {args.cert_generation}
+        super().__init__(resource_types.CLIENT, plan.name, None, opts)
+        self._model, self._plan = args, plan
         frozen = pulumi.ResourceOptions(parent=self, ignore_changes=["*"])
         former = {
             generation: local.Command(self._serials(generation), opts=frozen)
-            for generation in sorted(others)
+            for generation in plan.other_generations
         }
         self.revoked = pulumi.Output.all(
             *(pulumi.Output.unsecret(former[each].stdout) for each in args.revoked)
@@ -53,13 +44,7 @@ class Client(pulumi.ComponentResource):
 
     def certify(self, pki: Pki, after: Sequence[pulumi.Resource]) -> Identity:
         """Issue or renew the current certificate, once all in `after` are done."""
-        identity = pki.issue(
-            self._prefix,
-            ordering.after(after, pulumi.ResourceOptions(parent=self)),
-            common_name=self._model.user.name,
-            key_name=self._key_name,
-            is_login=self._model.login == "certificate",
-        )
+        identity = pki.issue(self._plan, ordering.after(after, pulumi.ResourceOptions(parent=self)))
         # As a dependent of the certificate, this record would be deleted early in a destroy, which
         # the nodes may still refuse.
         current = ordering.awaited(identity.serial)
@@ -74,4 +59,4 @@ class Client(pulumi.ComponentResource):
         return identity
 
     def _serials(self, generation: int) -> str:
-        return resource_names.client_serials(self._prefix, generation)
+        return resource_names.client_serials(self._plan.name, generation)

@@ -10,7 +10,6 @@ from pulumi_command import remote
 from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.plan import ca_rotation
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
@@ -60,7 +59,6 @@ class ClusterResources:
     ) -> None:
         """`sources` are by instance name; a cluster from an inventory has none."""
         self.plan = plan
-        self._previous = plan.previous
         self._is_retained = is_retained
         self.model = args = plan.cluster
         self.members = args.member_addresses
@@ -81,7 +79,7 @@ class ClusterResources:
         self._restore_steps = restored
         self._done += move.register(context, instances, self._done)
         self._done += [member.remove(instances, each, "lost", self._done) for each in plan.lost]
-        self._done += leader_zone.configure(args, instances.values())
+        self._done += leader_zone.configure(plan, instances.values())
         members = self._take_over(bootstrap) if plan.adopting else self._join(bootstrap)
         self._done += members.values()
         rollouts = self._roll_out()
@@ -114,17 +112,18 @@ class ClusterResources:
 
     def _recall_clients(self) -> dict[str, Client]:
         """The declared clients by name, with the certificates issued to them so far."""
+        certificates = self.plan.pki.certificates.clients
         return {
-            client.name: Client(client, self.model, self._previous, self._child)
+            client.name: Client(client, certificates[client.name], self._child)
             for client in self.model.settings.clients
         }
 
     def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
         """The CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
-        pki = Pki(self.model, self._previous, revoked, self._protected)
+        pki = Pki(self.model, self.plan.pki, revoked, self._protected)
         name = resource_names.record(self.model.name, "owner")
-        reading, now = clock.read(self._previous, self.model, self._protected)
+        reading, now = clock.read(self.plan, self._protected)
         # Only some updates use the clock, or the owner in root's password, but all wait for them:
         # with `--target`, the engine fails if a recorded dependency is registered too late.
         self._owner = generated.stash(
@@ -132,12 +131,13 @@ class ClusterResources:
         )
         owner = self._owner.output
         root = root_credentials(
-            self._previous, self.model, owner, ordering.after([self._owner], self._child)
+            self.model,
+            self.plan.access.root,
+            owner,
+            ordering.after([self._owner], self._child),
         )
         self.root_password = root.password
-        return ClusterContext(
-            self.plan, self._previous, pki, self._owner, root, now, self._is_retained
-        )
+        return ClusterContext(self.plan, pki, self._owner, root, now, self._is_retained)
 
     def _create_instances(self, sources: Mapping[str, Sources]) -> dict[str, Instance]:
         """Prepare all nodes, and remove the members that would block a join.
@@ -283,10 +283,8 @@ class ClusterResources:
         self.ca_cert = pulumi.Output.all(
             pki.bundle, *(resource.urn for resource in certified)
         ).apply(lambda known: known[0])
-        self.client = pki.issue(resource_names.admin_certificate(self.model.name), after)
-        self.monitoring_client = pki.issue(
-            resource_names.monitoring_certificate(self.model.name), after, common_name="monitoring"
-        )
+        self.client = pki.issue(self.plan.pki.certificates.admin, after)
+        self.monitoring_client = pki.issue(self.plan.pki.certificates.monitoring, after)
         self.clients = {name: client.certify(pki, certified) for name, client in clients.items()}
         identities = (self.client, self.monitoring_client, *self.clients.values())
         return [*certified, *(identity.resource for identity in identities)]
@@ -297,24 +295,21 @@ class ClusterResources:
         """Record the step of a CA rotation that this run completes, for `plan.ca_rotation`.
 
         `certified` are done when all certificates are installed, `rollouts` when every member runs
-        with the trusted CAs. No step is complete while an instance is left out.
+        with the trusted CAs.
         """
-        name, pki = self.model.name, self._previous.pki
-        signer = ca_rotation.signer_label(self.model)
-        trusted = ca_rotation.trusted_labels(self.model)
-        reaches_all = not any(instance.is_absent for instance in self.model.instances)
+        name, rotation = self.model.name, self.plan.pki.rotation
 
         def complete(step: str, *after: pulumi.Resource) -> None:
             self._done.append(
                 persisted_value(step, "done", opts=ordering.after(after, self._child))
             )
 
-        if reaches_all or pki.is_certified:
+        if rotation.is_certified:
             complete(resource_names.record(name, "certified"), *certified, *rollouts.values())
-        if signer and (reaches_all or signer in pki.signing):
-            complete(resource_names.ca_step(name, [signer], "signs"), *certified)
-        if trusted and (reaches_all or trusted in pki.trusted):
-            complete(resource_names.ca_step(name, trusted, "trusted"), *rollouts.values())
+        if rotation.signer:
+            complete(resource_names.ca_step(name, [rotation.signer], "signs"), *certified)
+        if rotation.trusted:
+            complete(resource_names.ca_step(name, rotation.trusted, "trusted"), *rollouts.values())
 
     def add_safeguard(self, finished: pulumi.Resource) -> None:
         """Register the resource that the engine refuses to delete while `etcd_safeguard` is true.

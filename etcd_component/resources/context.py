@@ -10,7 +10,6 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import RootCredentials
-from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,7 +17,6 @@ class ClusterContext:
     """The steps of a cluster share its plan, its CAs and its credentials."""
 
     plan: ClusterPlan
-    previous: ClusterRecord
     pki: Pki
     owner_record: pulumi.Stash
     """Holds `owner`. Every node depends on it, so it is deleted only with the whole cluster."""

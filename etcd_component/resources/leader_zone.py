@@ -14,7 +14,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_placeholder
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
-from etcd_component.plan import preferred_leaders
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import display, node_warnings, ordering, run, sdk, steering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
@@ -26,10 +26,10 @@ _SECONDS = 90
 """More than the time limit of `place-leader`."""
 
 
-def configure(cluster: Cluster, instances: Iterable[Instance]) -> list[pulumi.Resource]:
+def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
     """Tell each node which voters its handovers prefer; nothing without a leader's zone."""
-    zones = Zones.of(cluster)
-    voters = [PLACEHOLDER] if has_placeholder(str(zones)) else preferred_leaders.names(cluster)
+    zones = Zones.of(plan.cluster)
+    voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []
     for instance in instances:
         steps, name = instance.steps, instance.steps.name("leader-zone")

@@ -27,7 +27,7 @@ def absent_machines(stack: StackPlan) -> StackPlan:
     clusters, listed = [], {}
     for plan in stack.clusters:
         cluster, members = with_absent_marked(plan)
-        clusters.append(with_kept_preferences(plan.previous, cluster))
+        clusters.append(with_kept_preferences(plan, cluster))
         if members:
             listed[cluster.name] = members
     seen = replace(stack.observed, beside_absent=listed)

@@ -1,8 +1,8 @@
-"""CAs, certificates and keys of clusters and of the monitor."""
+"""These resources are the CAs, certificates and keys of clusters and of the monitor."""
 
 import base64
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from itertools import chain
 
 import pulumi
@@ -12,22 +12,19 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
 from etcd_component.model import (
     EXTERNAL,
+    Authority,
     Cluster,
     Instance,
-    Monitor,
     resource_names,
     resource_types,
 )
-from etcd_component.plan import revocations
-from etcd_component.plan.trust import changes_signer, is_for_logins
+from etcd_component.plan.monitor_types import DeclaredMonitor
+from etcd_component.plan.pki_types import CertificatePlan, GeneratedCa, PkiPlan, Validity
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry, display, run
 from etcd_component.resources.placeholders import derived, masked
-from etcd_component.shared.pki.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state import formats
-from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.monitor import MonitorRecord
-from etcd_component.state.records.pki import CertificateRecord
 
 _HOURS = 24
 _CA, _LEAF = resource_types.CA_CERTIFICATE, resource_types.CERTIFICATE
@@ -80,62 +77,52 @@ class Pki(pulumi.ComponentResource):
     def __init__(
         self,
         cluster: Cluster,
-        previous: ClusterRecord,
+        plan: PkiPlan,
         revoked: Sequence[pulumi.Output[list[Revoked]]],
         opts: pulumi.ResourceOptions,
     ) -> None:
         """Generate the trusted CAs that are not external. `revoked` has a list for each client."""
         super().__init__(resource_types.PKI, cluster.name, None, opts)
-        self._cluster, self._previous, self._settings = cluster, previous, cluster.settings
-        authorities = {
-            each: self._external() if each == EXTERNAL else self._generate(each)
-            for each in self._settings.authorities
+        self._cluster, self._plan, self._settings = cluster, plan, cluster.settings
+        trusted = self._settings.authorities
+        authorities: dict[Authority, _Authority] = {
+            each.number: self._generate(each) for each in plan.trust.generated
         }
-        self._release_expired()
+        if EXTERNAL in trusted:
+            authorities[EXTERNAL] = self._external()
         self._signer = authorities[self._settings.issuer]
-        self._signer_is_for_logins = is_for_logins(previous, cluster, self._settings.issuer)
-        self.bundle = pulumi.Output.all(
-            *(authority.certificate for authority in authorities.values())
-        ).apply(lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems))
-        if self._settings.auth_token == "jwt":  # noqa: S105 - the name of a kind
-            name = resource_names.token_key(cluster.name, self._settings.auth_token_generation)
+        self.bundle = pulumi.Output.all(*(authorities[each].certificate for each in trusted)).apply(
+            lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems)
+        )
+        if name := plan.token_key.name:
             self.token_key = _key(name, pulumi.ResourceOptions(parent=self, protect=False))
         by_serial = [Revoked("", serial) for serial in self._settings.revoked]
         self._listed = pulumi.Output.all(*revoked).apply(
             lambda by_client: [*chain.from_iterable(by_client), *by_serial]
         )
-        planned = revocations.planned(previous, cluster)
+        planned = plan.revocations
         # Without their serial numbers, which would let a command line grow for ever.
-        labels = [revocations.label(*each) for each in planned.ended.items()]
+        labels = planned.ended_labels.values()
         self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
         ended = [*chain.from_iterable(planned.ended.values())]
         serials = self._listed.apply(lambda listed: [*(each.serial for each in listed), *ended])
         self.crl = pulumi.Output.all(self._signer.certificate, self._signer.key, serials).apply(
             lambda known: _crl(*known)
         )
-        record = {"revocations": asdict(planned)}
-        self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle, **record})
+        record = {
+            "ended": dict(planned.ended),
+            "labels": list(planned.labels),
+            "incomplete_cas": list(planned.incomplete_cas),
+        }
+        self.register_outputs(
+            {"format": formats.CURRENT, "bundle": self.bundle, "revocations": record}
+        )
 
     @property
     def secret(self) -> pulumi.Output[str]:
         """The key of the CA that issues certificates, from which other secrets can be derived."""
         assert self._signer.key is not None
         return pulumi.Output.secret(self._signer.key)
-
-    def _is_out_of_date(self, number: int) -> bool:
-        pem = self._previous.pki.ca(number).pem
-        return is_out_of_date(pem, certificate_expiry.now().timestamp())
-
-    def _release_expired(self) -> None:
-        """Unprotect an expired CA that is no longer trusted, so that the next update can delete it.
-
-        The engine deletes nothing that was protected when the update began.
-        """
-        if not self._previous.protected:
-            return
-        for number in self._previous.pki.generated_cas:
-            if number not in self._settings.authorities and self._is_out_of_date(number):
-                self._generate(number)
 
     def _external(self) -> _Authority:
         pem, key = self._settings.ca_cert or "", self._settings.ca_key
@@ -146,7 +133,8 @@ class Pki(pulumi.ComponentResource):
             None if key is None else pulumi.Output.secret(masked(key)),
         )
 
-    def _generate(self, number: int) -> _Authority:
+    def _generate(self, ca: GeneratedCa) -> _Authority:
+        number = ca.number
         name = resource_names.generated_ca(self._cluster.name, number)
         # Only the CA that signs is protected: in a rotation the other one is deleted.
         signs = number == self._settings.issuer
@@ -156,10 +144,10 @@ class Pki(pulumi.ComponentResource):
         # not replace a valid one, because all members would restart.
         own = (
             pulumi.ResourceOptions(protect=False)
-            if self._is_out_of_date(number)
+            if ca.is_renewed
             else pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
         )
-        unit = LOGIN_UNIT if is_for_logins(self._previous, self._cluster, number) else None
+        unit = LOGIN_UNIT if number in self._plan.trust.for_logins else None
         certificate = tls.SelfSignedCert(
             name,
             private_key_pem=key.private_key_pem,
@@ -167,9 +155,7 @@ class Pki(pulumi.ComponentResource):
                 common_name=name, organization=_ORGANISATION, organizational_unit=unit
             ),
             allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
-            validity_period_hours=_hours(
-                self._previous.pki.ca(number), _CA, name, self._settings.ca_days
-            ),
+            validity_period_hours=_hours(ca.validity, _CA, name),
             is_ca_certificate=True,
             set_subject_key_id=True,
             opts=pulumi.ResourceOptions.merge(child, own),
@@ -179,32 +165,18 @@ class Pki(pulumi.ComponentResource):
         )
         return _Authority(certificate.cert_pem, key.private_key_pem)
 
-    def issue(
-        self,
-        name: str,
-        opts: pulumi.ResourceOptions,
-        *,
-        member: Instance | None = None,
-        common_name: str | None = None,
-        key_name: str = "",
-        is_login: bool = False,
-    ) -> Identity:
-        """The key and certificate of a `member`, else of a client.
+    def issue(self, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> Identity:
+        """Register a key and its certificate.
 
-        A member's is for both its ports and for client use: peers and the gRPC gateway present
-        their server certificate. Another `key_name` has a new key, as another
-        `etcd_cert_generation` has.
-
-        A CA for logins gives a common name only to a certificate that `is_login`. All others have
-        their holder's name as the organizational unit, which etcd ignores.
+        That of a member is for both its ports and for client use, because peers and the gRPC
+        gateway present their server certificate.
         """
-        holder = common_name or name
-        subject = {"common_name": holder}
-        if self._signer_is_for_logins and not is_login:
-            subject = {"common_name": "", "unit": holder}
-        generation = self._settings.cert_generation
-        key = _key(key_name or resource_names.certificate_key(name, 1, generation), opts)
-        if changes_signer(self._previous, self._cluster, name):
+        name, member = plan.name, plan.holder if isinstance(plan.holder, Instance) else None
+        subject = {"common_name": plan.subject}
+        if not plan.has_common_name:
+            subject = {"common_name": "", "unit": plan.subject}
+        key = _key(plan.key_name, opts)
+        if plan.changes_signer:
             # The provider would keep the certificate if the former CA's text was not strict PEM.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
         # Made from a secret, but not secret itself.
@@ -220,7 +192,7 @@ class Pki(pulumi.ComponentResource):
             )
         )
         names = member and str(member.cert_names)
-        hours = _hours(self._previous.pki.certificate(name), _LEAF, name, self._settings.cert_days)
+        hours = _hours(plan.validity, _LEAF, name)
         certificate = tls.LocallySignedCert(
             name,
             ca_cert_pem=self._signer.certificate,
@@ -247,7 +219,7 @@ class Pki(pulumi.ComponentResource):
 
 
 def listener(
-    previous: MonitorRecord, name: str, monitor: Monitor, parent: pulumi.Resource
+    plan: DeclaredMonitor, name: str, parent: pulumi.Resource
 ) -> Sequence[pulumi.Output[str]]:
     """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
     child = pulumi.ResourceOptions(parent=parent)
@@ -259,7 +231,7 @@ def listener(
             common_name="etcd-monitor-ca", organization=_ORGANISATION
         ),
         allowed_uses=["cert_signing", "digital_signature"],
-        validity_period_hours=_hours(previous.ca, _CA, f"{name}-ca", _MONITOR_CA_DAYS),
+        validity_period_hours=_hours(plan.ca_validity, _CA, f"{name}-ca"),
         is_ca_certificate=True,
         set_subject_key_id=True,
         opts=child,
@@ -269,8 +241,8 @@ def listener(
         name,
         private_key_pem=key.private_key_pem,
         subject=tls.CertRequestSubjectArgs(common_name="etcd-monitor", organization=_ORGANISATION),
-        dns_names=list(monitor.dns_names),
-        ip_addresses=list(monitor.ip_addresses),
+        dns_names=list(plan.model.dns_names),
+        ip_addresses=list(plan.model.ip_addresses),
         opts=child,
     )
     certificate = tls.LocallySignedCert(
@@ -279,7 +251,7 @@ def listener(
         ca_private_key_pem=authority.private_key_pem,
         cert_request_pem=request.cert_request_pem,
         allowed_uses=["digital_signature", "server_auth"],
-        validity_period_hours=_hours(previous.certificate, _LEAF, name, _MONITOR_DAYS),
+        validity_period_hours=_hours(plan.certificate_validity, _LEAF, name),
         early_renewal_hours=_MONITOR_RENEW_DAYS * _HOURS,
         set_subject_key_id=True,
         opts=child,
@@ -287,32 +259,21 @@ def listener(
     return ca.cert_pem, certificate.cert_pem, pulumi.Output.secret(key.private_key_pem)
 
 
-_MONITOR_CA_DAYS = 7300
-# Browsers refuse the certificate of a server that is valid for longer than 825 days.
-_MONITOR_DAYS = 800
 _MONITOR_RENEW_DAYS = 400
 
 _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
 _ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
 
 
-def _hours(before: CertificateRecord, kind: str, name: str, days: int) -> int:
-    """The validity of a certificate: these days, and one hour more after every other postdating.
+def _hours(validity: Validity, kind: str, name: str) -> int:
+    """Return the planned validity, or another if a saved plan expects a new certificate.
 
-    The provider renews an expired certificate, but not one from a clock that was ahead, which nodes
-    and clients reject until its time has come. Another validity has it issue that one again.
-
-    So it does if a saved plan has left the names open, and the validity with them: the engine then
-    demands the planned replacement, even if the names turn out to be the same.
+    A saved plan that has left the names open has left the validity open too. The engine then
+    demands the replacement, even if the names turn out to be the same.
     """
-    recorded = before.hours
-    if recorded // _HOURS != days:
-        return days * _HOURS
-    plan = run.current().saved_plan
-    is_planned = plan and plan.may_change(kind, name, "validityPeriodHours")
-    if not (is_planned or is_postdated(before.pem, certificate_expiry.now().timestamp())):
-        return recorded
-    return days * _HOURS + (recorded == days * _HOURS)
+    saved = run.current().saved_plan
+    is_expected = saved and saved.may_change(kind, name, "validityPeriodHours")
+    return validity.hours_to_reissue if is_expected else validity.hours
 
 
 def _require_not_revoked(

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 import pulumi
 
@@ -12,6 +11,8 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan import scope
 from etcd_component.plan.checks import Stage
+from etcd_component.plan.monitor import plan_monitor
+from etcd_component.plan.monitor_types import MonitorPlan
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.replacements import RefusedReplacement
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -85,8 +86,9 @@ class Reporter:
     def _changes(self, plan: StackPlan, leaving: list[str], drift: DriftObserver | None) -> str:
         configuration, whole_stack = plan.configuration, plan.run.whole_stack
         knows_monitor = whole_stack or configuration.monitor is not None
+        monitor = _monitor(plan, configuration.clusters) if knows_monitor else None
         done = _up_to_date(plan, drift)
-        text, has_changes = planned(plan, leaving, with_monitor=knows_monitor, up_to_date=done)
+        text, has_changes = planned(plan, leaving, monitor_plan=monitor, up_to_date=done)
         names = {cluster.name for cluster in configuration.clusters}
         others = (self.run.declared | plan.run.undeclared) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
@@ -101,7 +103,7 @@ class Reporter:
     def monitor_summary(self, plan: StackPlan, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of these clusters."""
         if plan.run.is_preview:
-            for change in monitor_changes(plan.previous, plan.configuration.monitor, clusters):
+            for change in monitor_changes(_monitor(plan, clusters)):
                 display.summary(self.words(change))
 
     def client_notices(self, stack: StackPlan) -> None:
@@ -111,10 +113,7 @@ class Reporter:
         edit to the next run. Pulumi repeats all messages at the end.
         """
         for plan in stack.clusters:
-            now = datetime.fromtimestamp(plan.now, UTC)
-            for notice in notices(
-                plan.previous, plan.cluster, now, is_preview=stack.run.is_preview
-            ):
+            for notice in notices(plan, is_preview=stack.run.is_preview):
                 (self.warn if notice.need.interrupts else self.info)(notice.text)
 
     def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
@@ -139,6 +138,10 @@ class Reporter:
             self.info(
                 zones.handover(plan.cluster, report.leader, only_with_changes=line.limits_changes)
             )
+
+
+def _monitor(plan: StackPlan, clusters: Sequence[Cluster]) -> MonitorPlan:
+    return plan_monitor(plan.previous.monitor, plan.configuration.monitor, clusters, plan.now)
 
 
 def _up_to_date(stack: StackPlan, drift: DriftObserver | None) -> set[str]:

@@ -4,18 +4,15 @@ To change it, a run needs the password before: it logs in with that one.
 """
 
 import json
-from collections.abc import Mapping
 from dataclasses import dataclass
 
 import pulumi
 
-from etcd_component.advice.text import render
 from etcd_component.model import ROOT, Cluster, resource_names
-from etcd_component.plan import adoption
-from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
-from etcd_component.resources import display, generated, ordering
+from etcd_component.plan.access_types import RootPasswordPlan
+from etcd_component.resources import generated, ordering
 from etcd_component.resources.commands import persisted_value
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.resources.root_password_guard import checked_passwords
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,12 +28,12 @@ class RootCredentials:
 
 
 def root_credentials(
-    previous: ClusterRecord,
     cluster: Cluster,
+    plan: RootPasswordPlan,
     owner: pulumi.Output[str],
     opts: pulumi.ResourceOptions,
 ) -> RootCredentials:
-    """The configured password, or one that is generated once and kept in the state.
+    """Register the configured password, or one that is generated once and kept in the state.
 
     `owner` is the stack's ID. Raises RunError, before anything is changed, if the password before
     is unknown.
@@ -45,11 +42,9 @@ def root_credentials(
     number = settings.root_password_generation
     name = resource_names.root_password(cluster.name, number)
     protected = opts.merge(pulumi.ResourceOptions(protect=settings.safeguard))
-    begun = "" if previous.owner else owner
+    begun = owner if plan.is_first else ""
     given = settings.root_password
-    recorded = previous.access.root_passwords.get(number)
-    if given and recorded and recorded != given and adoption.is_undecided(previous, cluster):
-        # An update that the nodes refused has left a password that the running cluster never had.
+    if given and plan.is_corrected:
         current = persisted_value(name, _record(given, owner), permanent=False, opts=opts)
     elif given:
         current = persisted_value(name, _record(given, begun), opts=protected)
@@ -57,9 +52,8 @@ def root_credentials(
         current = generated.stash(
             name, lambda random: _record(generated.password(random), begun), protected
         )
-    abandoned = resource_names.root_password(cluster.name, number + 1)
-    if number + 1 in previous.access.protected_generations:
-        # A change was taken back. The next update deletes its password, once it is unprotected.
+    if plan.releases_next:
+        abandoned = resource_names.root_password(cluster.name, number + 1)
         persisted_value(abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
@@ -69,9 +63,9 @@ def root_credentials(
             _record(""),
             opts=opts,
         ).output
-    is_recorded = recorded is not None or not pulumi.runtime.is_dry_run()
+    is_recorded = plan.is_recorded or not pulumi.runtime.is_dry_run()
     passwords = pulumi.Output.all(current.output, before, owner).apply(
-        lambda known: _passwords(cluster, *known, is_recorded=is_recorded)
+        lambda known: checked_passwords(cluster, *known, is_recorded=is_recorded)
     )
     return RootCredentials(
         passwords.apply(lambda known: known[0]),
@@ -91,29 +85,3 @@ def _record(
 def login_line(name: str, password: str) -> str:
     """A login as the agent reads it: one line of JSON, in ASCII."""
     return json.dumps({"name": name, "password": password}) + "\n"
-
-
-def _passwords(
-    cluster: Cluster,
-    current: Mapping[str, str],
-    before: Mapping[str, str],
-    owner: str,
-    *,
-    is_recorded: bool,
-) -> list[str]:
-    """The new password, then the one before if it differs. Raises RunError.
-
-    `current` and `before` are the records of two generations. A cluster's first has none before.
-    `is_recorded` says whether the state has the current one after this run.
-    """
-    passwords = [current["password"], before.get("password", "")]
-    is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
-    is_known = passwords[0] and (passwords[1] or is_first)
-    error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
-    if error:
-        raise display.run_error(
-            render(str(error) + ". Root's password stays as it is", cluster.terms)
-        )
-    if passwords[0] == passwords[1]:
-        display.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
-    return [password for password in dict.fromkeys(passwords) if password]

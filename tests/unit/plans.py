@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from etcd_component.inventory import Configuration
 from etcd_component.plan.build import plan_cluster, plan_stack
+from etcd_component.plan.monitor import plan_monitor
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.exported import stack_of, state_after
@@ -32,3 +33,8 @@ def plan_with(size=3, restarts=(), rejoins=(), **settings):
         for name, each in plan.members.items()
     }
     return replace(plan, members=members)
+
+
+def monitor_plan_of(state, monitor, *models):
+    """Plan the monitor of these clusters."""
+    return plan_monitor(stack_plan_of(state).previous.monitor, monitor, models, time.time())

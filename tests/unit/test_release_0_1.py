@@ -15,7 +15,7 @@ from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
 from etcd_component.cli.commands import migrate
 from etcd_component.model import EXTERNAL, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.plan import access, ca_rotation, migration
+from etcd_component.plan import ca_rotation, migration
 from etcd_component.render import csr
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -23,7 +23,7 @@ from etcd_component.state import backend, formats, last_update, release_0_1
 from etcd_component.state.values import as_secret
 from tests.unit.agent.fake_machine import machine
 from tests.unit.exported import record_of
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.stored_by_0_1 import (
     KEY,
@@ -83,8 +83,8 @@ def test_what_was_applied_is_known(previous, model):
     assert previous.result("etcd-2", "tls").revoked == ("app:1",)
     assert previous.stashed("etcd-owner") == OWNER
     assert ca_rotation.signer_label(model) in record_of(previous).pki.signing
-    assert not access.is_changed(record_of(previous), model)
-    assert access.restricted_users(record_of(previous), model) == []
+    assert not plan_of(previous, model).access.has_changes
+    assert plan_of(previous, model).access.restricted_users == ()
     assert record_of(previous).declared["clients"] == {"app": "generic"}
 
 

@@ -20,8 +20,8 @@ from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
-from tests.unit.exported import record_of, stack_of
-from tests.unit.plans import stack_plan_of
+from tests.unit.exported import stack_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import recorded
 from tests.unit.stored_by_0_2 import INVENTORY, NODE, PREVIOUS
 
@@ -68,7 +68,7 @@ def test_nothing_is_asked_of_clients(model, monkeypatch):
     monkeypatch.setattr("time.time", now.timestamp)
     # The recording has other addresses than the lab had, except in its certificates.
     monkeypatch.setattr(CertificateRecord, "names", set())
-    assert [*notices(record_of(PREVIOUS), model, now, is_preview=True)] == []
+    assert [*notices(plan_of(PREVIOUS, model, now.timestamp()), is_preview=True)] == []
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():

@@ -23,7 +23,7 @@ from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
-from tests.unit.exported import record_of
+from tests.unit.plans import plan_of
 from tests.unit.recording import record, recorded
 
 __all__ = ["machine"]
@@ -89,7 +89,7 @@ def test_nothing_is_asked_of_clients(model, monkeypatch, previous):
     monkeypatch.setattr("time.time", now.timestamp)
     # The recording has other addresses than the lab had, except in its certificates.
     monkeypatch.setattr(CertificateRecord, "names", set())
-    assert [*notices(record_of(previous), model, now, is_preview=True)] == []
+    assert [*notices(plan_of(previous, model, now.timestamp()), is_preview=True)] == []
 
 
 def test_results_are_read(previous):

@@ -37,8 +37,8 @@ def changes(plan: ClusterPlan, pending: AdoptionPlan) -> Iterator[str]:
         yield "members keep their certificates" if keeps else "members get new certificates"
     if not adoption.auth:
         yield f"authentication {'is turned on' if pending.enables_auth else 'stays off'}"
-    yield from access.changes(previous, cluster, is_adoption=True)
-    yield from timers.changes(previous, cluster)
+    yield from access.changes(plan)
+    yield from timers.changes(plan)
     if cluster.settings.safeguard:
         yield Text("{etcd_safeguard} would refuse to give up an adoption that fails")
 

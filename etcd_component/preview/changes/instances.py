@@ -5,20 +5,21 @@ from typing import NamedTuple
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal
 from etcd_component.plan.requests import has_reached_version
+from etcd_component.plan.settings_types import Switch
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
-from etcd_component.preview.changes.certificates import changed_trust, changes_bundle
+from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
-from etcd_component.render import exporter
-from etcd_component.shared.protocol.result import digest
-from etcd_component.shared.protocol.sections import join_sections, sections
-from etcd_component.state.records.cluster import ClusterRecord
+
+_EXPORTER = {
+    Switch.ON: "start<s|> to export node metrics",
+    Switch.OFF: "stop<s|> exporting node metrics",
+    Switch.RECONFIGURE: "export<s|> node metrics with new settings",
+}
 
 
 class _Change(NamedTuple):
@@ -114,8 +115,11 @@ def _changes(
         if version not in {"", cluster.settings.version}:
             yield _version(version, cluster.settings.version)
         return
-    yield from _exporter(previous, cluster, instance)
-    yield from _source(previous, cluster, instance)
+    if exporter := plan.settings.exporters[member.name]:
+        yield _Change(_EXPORTER[exporter])
+    if member.name in plan.settings.with_other_source:
+        source = f" ({cluster.settings.install})"
+        yield _Change("check<s|> <its|their> binary against another source", source)
     if instance.name not in up_to_date:
         has_begun = has_reached_version(plan) or any(
             each.name in up_to_date for each in cluster.present
@@ -154,11 +158,10 @@ def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Itera
         )
     if (applied.config or {}).get(cluster.unit) != files.unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
-    if trust := changed_trust(previous, cluster):
+    if trust := changed_trust(plan.pki):
         reasons.append(_Change("get<s|> the new ", join_words(trust)))
     yield from reasons or [_Change("load<s|> the files of the last update")]
-    has_new_bundle = changes_bundle(previous, cluster)
-    at_once = has_new_bundle and ca_renewal.replaces_expired(previous, cluster)
+    at_once = plan.pki.trust.changes_bundle and plan.pki.replaces_expired_ca
     manner = "at the same time" if at_once else "one after another"
     yield _Change(f"<restarts|restart {manner}>")
 
@@ -172,26 +175,3 @@ def _version(before: str, after: str, *, has_begun: bool = False) -> _Change:
     snapshot = up and not has_begun and minor_of(before) != minor_of(after)
     note = " (after a snapshot)" if snapshot else ""
     return _Change(f"<is|are> {verb}", f" from etcd {before} to {after}{note}")
-
-
-def _source(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    """Describe another source of etcd's binary for the same version."""
-    binary = previous.of(instance.name).binary
-    settings = cluster.settings
-    if binary is None or binary.version != settings.version:
-        return
-    url = digest(settings.archive_url) if settings.install == "archive" else ""
-    if (binary.method, binary.url_digest) != (settings.install, url):
-        yield _Change(
-            "check<s|> <its|their> binary against another source", f" ({settings.install})"
-        )
-
-
-def _exporter(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    before, units = previous.of(instance.name).exporter, exporter.units(cluster, instance)
-    if units and before is None:
-        yield _Change("start<s|> to export node metrics")
-    elif before is not None and not units:
-        yield _Change("stop<s|> exporting node metrics")
-    elif before is not None and before != sections(join_sections(units)):
-        yield _Change("export<s|> node metrics with new settings")

@@ -1,21 +1,21 @@
-"""A proxy that is set, changed or removed."""
+"""These sentences say that a proxy is set, changed or removed."""
 
 from collections.abc import Iterator
 
-from etcd_component.model import Cluster
-from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.plan.settings_types import ProxyPlan, Switch
+
+_URL = {
+    Switch.ON: "downloads and S3 use a proxy",
+    Switch.OFF: "downloads and S3 no longer use a proxy",
+    Switch.RECONFIGURE: "downloads and S3 use another proxy",
+}
 
 
-def changes(previous: ClusterRecord, cluster: Cluster) -> Iterator[str]:
-    """Sentences about the proxy of an existing cluster, if it changes."""
-    before, settings = previous.proxy, cluster.settings
-    if not settings.proxy:
-        if before:
-            yield "downloads and S3 no longer use a proxy"
-    elif before.get("url") != settings.proxy:
-        yield f"downloads and S3 use {'another' if before else 'a'} proxy"
-    else:
-        if tuple(before["exempt"]) != settings.no_proxy:
-            yield "other hosts are exempt from the proxy"
-        if previous.proxy_login not in {None, settings.proxy_login or ""}:
-            yield "the login for the proxy changes"
+def changes(proxy: ProxyPlan) -> Iterator[str]:
+    """Yield the sentences about an existing cluster."""
+    if proxy.url:
+        yield _URL[proxy.url]
+    if proxy.changes_exemptions:
+        yield "other hosts are exempt from the proxy"
+    if proxy.changes_login:
+        yield "the login for the proxy changes"

@@ -55,7 +55,8 @@ class Instance(pulumi.ComponentResource):
         ready = [checked, *self.backed_up]
         child = pulumi.ResourceOptions(parent=self)
         keeps = context.cluster.settings.keeps_certificates
-        self.identity = None if keeps else context.pki.issue(model.name, child, member=model)
+        certificate = context.plan.pki.certificates.members[model.name]
+        self.identity = None if keeps else context.pki.issue(certificate, child)
         self.certified = files.certificate(steps, self.identity, ready)
         # These ask the others about their versions, who accept a new address only in a certificate.
         admitted = [self.certified] if plan.is_moving else []

@@ -6,7 +6,6 @@ import pulumi
 
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
-from etcd_component.plan import backup_first
 from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
@@ -31,9 +30,9 @@ def back_up_first(
     change = ("--change", backup_files.guarded(cluster))
     if steps.model == cluster.voters[0]:
         return [steps.run("backup-first", change, opts=opts)]
-    if steps.model not in backup_first.further_voters(cluster):
+    if steps.model.name not in steps.plan.backup_first.further_voters:
         return []
-    if backup_first.is_due(steps.context.previous, cluster):
+    if steps.plan.backup_first.is_due:
         # One at a time, so that the snapshots never load the disks of a majority.
         turn = ordering.unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))

@@ -8,7 +8,6 @@ from pulumi_command import remote
 
 from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
-from etcd_component.plan import backup_first
 from etcd_component.plan.types import ClusterPlan, MemberPlan
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
@@ -35,20 +34,16 @@ class Steps:
         self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext
     ) -> None:
         """`parent` is the instance's component."""
-        previous = context.previous
         plan, model = context.plan, member.instance
         self.parent, self.model, self.context = parent, model, context
         self.plan, self.member, self.cluster = plan, member, plan.cluster
-        is_backup_deferred = plan.bootstrap.is_first_attempt or backup_first.can_wait(
-            previous, self.cluster, model
-        )
         self.machine = Machine(
             model.node,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
             must_run=[*map(self.name, _to_run_again(plan, member))],
-            defer=[self.name("backup-first")] if is_backup_deferred else [],
+            defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.subject = context.owner.apply(

@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
@@ -45,7 +44,7 @@ def done(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> str:
 
 def _new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
     is_rolled_out = all(each.name in rollouts for each in plan.present)
-    if is_rolled_out and ca_renewal.replaces_expired(plan.previous, plan.cluster):
+    if is_rolled_out and plan.pki.replaces_expired_ca:
         yield "all members run with a valid CA"
 
 

@@ -37,7 +37,7 @@ NO_MESSAGES = {
 ANY_WORDING = {
     "agent/defrag/waiting.py:_repeat": "does not print the same line twice",
     "agent/etcd/membership.py:change": "does not print the same line twice",
-    "preview/changes/certificates.py:certificates": "does not print the same reason twice",
+    "preview/changes/certificates.py:_reissued": "does not print the same reason twice",
     "status/triage/situation.py:admitted": "does not print the same remedy twice",
     "model/errors.py:_without_secret": "hides a secret that the user has mistyped into a name",
     "model/errors.py:warn": "hides a secret that the user has mistyped into a name",

@@ -26,7 +26,6 @@ from tests.unit.cert_logins import (
     exported,
 )
 from tests.unit.checking import refused
-from tests.unit.exported import record_of
 from tests.unit.half_done import interrupted
 from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
@@ -128,7 +127,7 @@ def test_the_preview_speaks_of_the_client_and_not_of_its_user():
     state = parse(exported(**ON, clients=(TOOL,)))
 
     def said(*clients):
-        return [*access.changes(record_of(state), cluster(3, **ON, clients=clients))]
+        return [*access.changes(plan_of(state, cluster(3, **ON, clients=clients)))]
 
     assert said(TOOL) == []
     assert said() == ["client tool is removed"]

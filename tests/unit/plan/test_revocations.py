@@ -3,7 +3,6 @@
 import base64
 import copy
 import json
-from datetime import UTC, datetime
 
 import pytest
 
@@ -23,7 +22,7 @@ from tests.unit.client_certificates import (
 )
 from tests.unit.exported import export, record_of, with_client_certificates
 from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, record, serial
 
 CA, KEY = sample_ca.generate()
@@ -37,14 +36,11 @@ def refused(state):
 
 
 def says(state, model):
-    return [*certificates.revocations(record_of(parse(state)), model)]
+    return [*certificates.revocations(plan_of(parse(state), model).pki.revocations)]
 
 
 def rows(state, model):
-    return [
-        each.need
-        for each in notices(record_of(parse(state)), model, datetime.now(UTC), is_preview=True)
-    ]
+    return [each.need for each in notices(plan_of(parse(state), model), is_preview=True)]
 
 
 def of_release_0_4(state):
@@ -91,9 +87,7 @@ def test_an_interrupted_end_holds_whether_it_is_continued_or_undone(edit):
         undone = up(declared(), state)
         assert current(before) in refused(undone), point
         assert current(undone) not in refused(undone), point
-    assert certificates.locked_out_clients(record_of(parse(begun(before, after))), declared()) == [
-        "tool"
-    ]
+    assert plan_of(parse(begun(before, after)), declared()).pki.revocations.locked_out == ("tool",)
 
 
 def test_the_update_after_a_change_of_the_login_changes_nothing():

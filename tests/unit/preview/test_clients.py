@@ -2,7 +2,6 @@
 
 import re
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
@@ -14,9 +13,10 @@ from etcd_component.model.rbac import NO_KEYS
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, record_of, with_client_certificates
+from tests.unit.exported import export, with_client_certificates
 from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
 from tests.unit.models import with_all, with_instance
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.saved_plans import with_real_requests
 
@@ -37,11 +37,7 @@ def found(before, after, *, is_preview=True):
     state = LastUpdate()
     if before:
         state = last_update.parse(with_client_certificates(export(recorded(before), revealed=True)))
-    return [
-        *notices(
-            record_of(with_real_requests(state)), after, datetime.now(UTC), is_preview=is_preview
-        )
-    ]
+    return [*notices(plan_of(with_real_requests(state), after), is_preview=is_preview)]
 
 
 def replaced(model, first):

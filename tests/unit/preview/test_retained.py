@@ -10,7 +10,7 @@ from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
 from tests.unit.checking import in_run
 from tests.unit.exported import export
-from tests.unit.plans import plan_of, stack_plan_of
+from tests.unit.plans import monitor_plan_of, plan_of, stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 
@@ -56,13 +56,13 @@ def test_a_retained_cluster_is_not_called_destroyed(having):
 
 
 def test_a_retained_monitor_is_not_called_lost(having):
-    (text,) = monitor.changes(having("monitor"), None, [cluster(3)])
+    (text,) = monitor.changes(monitor_plan_of(having("monitor"), None, cluster(3)))
     assert "(retain_on_delete): it keeps running" in text
 
 
 def test_an_uninstall_that_depends_on_another_resource_says_so(having):
     previous = having("", deletedWith="urn:pulumi:test::etcd::cloud:Vm::vm")
-    for (text,) in (leaving(previous), monitor.changes(previous, None, [])):
+    for (text,) in (leaving(previous), monitor.changes(monitor_plan_of(previous, None))):
         assert "if Pulumi deletes vm too, as a destroy does, nothing is uninstalled" in text
 
 

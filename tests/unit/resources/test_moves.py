@@ -16,7 +16,7 @@ from tests.unit.checking import having_seen, refused
 from tests.unit.exported import export, record_of, stack_of
 from tests.unit.half_done import exported, interrupted
 from tests.unit.models import with_instance
-from tests.unit.plans import plan_of, stack_plan_of
+from tests.unit.plans import monitor_plan_of, plan_of, stack_plan_of
 from tests.unit.recording import cluster, node, recorded
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
@@ -162,5 +162,5 @@ def test_a_monitor_on_the_same_machine_is_renamed():
     claim = recorded(cluster(1), monitor=monitor, before=previous).command(f"monitor-{NEW}-node")
     assert claim.aliases == {"monitor-10.10.10.20-node"}
     assert claim.inputs["triggers"] == ["10.10.10.20"]
-    words = [*monitor_changes(stack_of(previous), monitor, [cluster(1)])]
+    words = [*monitor_changes(monitor_plan_of(previous, monitor, cluster(1)))]
     assert words == [f"The monitor moves to {NEW} with its data."]

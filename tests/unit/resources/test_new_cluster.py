@@ -10,8 +10,8 @@ from etcd_component.plan import absent, replacements
 from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.checking import in_run
-from tests.unit.exported import record_of, state_after
-from tests.unit.plans import stack_plan_of
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, record, recorded
 from tests.unit.ssh_logins import LOGINS, as_logged_in, state_of
 
@@ -75,14 +75,14 @@ def test_further_voters_of_release_0_5_connect_only_for_an_edit_and_if_they_are_
 
 
 def test_preview_says_that_the_backups_of_a_removed_voter_go_with_it():
-    assert [*timers.changes(record_of(state()), cluster(2, backup=Backup()))] == [
+    assert [*timers.changes(plan_of(state(), cluster(2, backup=Backup())))] == [
         "backups on the disks of etcd-3 are no longer available for a restore"
     ]
 
 
 def test_preview_announces_the_first_backup():
-    assert [*timers.backup_first(record_of(state()), UPGRADED)] == ["a backup is taken first"]
-    assert not [*timers.backup_first(record_of(state()), MODEL)]
+    assert [*timers.backup_first(plan_of(state(), UPGRADED))] == ["a backup is taken first"]
+    assert not [*timers.backup_first(plan_of(state(), MODEL))]
 
 
 def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
