@@ -34,7 +34,7 @@ def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -
     """Inspect all nodes at once; the results are in their order.
 
     The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.
-    With `reveal`, `Found.access.root` has the one that Pigsty's file holds.
+    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds.
     """
     stdin = json.dumps(asdict(request)).encode()
     return for_each(lambda node: _inspect(node, stdin, seconds), nodes)
