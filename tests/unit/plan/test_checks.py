@@ -1,7 +1,7 @@
 """Every check is on the one list, and a review runs every stage of it."""
 
 import ast
-from dataclasses import replace
+from dataclasses import fields, replace
 
 import pytest
 
@@ -10,6 +10,7 @@ from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
 from etcd_component.plan.checks import CHECKS, PREFLIGHT, Stage, checked
+from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import Problem
 from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster
@@ -27,6 +28,16 @@ MAY_RAISE = {
     "adoption._refuse": "cannot complete the cluster from its running members",
     "restore_source.locate": "cannot complete the restore without its backup",
 }
+OBSERVED_BEFORE = {
+    Stage.MACHINES: {"machines"},
+    Stage.ABSENT: {"beside_absent"},
+    Stage.UNDO_DESTROY: {"outdated_logins"},
+    Stage.CONNECTIONS: {"silent_ports", "uploads"},
+    Stage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
+    Stage.DELETIONS: {"damaged_data", "sound_data"},
+    Stage.LOGINS: {"refused_logins"},
+}
+"""A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
 LOST = Edit("etcd_lost", True)
 REFUSAL = Problem("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
 WARNING = replace(REFUSAL, is_warning=True)
@@ -52,7 +63,13 @@ def definitions(trees):
 
 
 def references(node, names):
-    """Yield the full names that the code refers to."""
+    """Yield the full names that the code refers to. A local variable hides a name of the module."""
+    local = {each.arg for each in ast.walk(node) if isinstance(each, ast.arg)} | {
+        each.id
+        for each in ast.walk(node)
+        if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)
+    }
+    names = {name: full for name, full in names.items() if name not in local}
     for each in ast.walk(node):
         match each:
             case ast.Attribute(ast.Name(name), attribute) if name in names:
@@ -65,13 +82,20 @@ def short(name):
     return ".".join(name.split(".")[-2:])
 
 
-def unlisted(trees):
-    """Return all that makes or returns a `Problem`, and that the list does not lead to."""
-    defined, reached, queue = definitions(trees), set(), [LIST]
+def reachable(defined, roots):
+    """Return the full names of the roots, and of all that they refer to, also indirectly."""
+    reached, queue = set(), [*roots]
     while queue:
         if (name := queue.pop()) in defined and name not in reached:
             reached.add(name)
             queue += references(*defined[name])
+    return reached
+
+
+def unlisted(trees):
+    """Return all that makes or returns a `Problem`, and that the list does not lead to."""
+    defined = definitions(trees)
+    reached = reachable(defined, [LIST])
     return {
         short(name)
         for name, (node, names) in defined.items()
@@ -107,6 +131,49 @@ def test_a_check_is_missed_until_it_has_an_entry(folder, code):
 
     assert unlisted(with_entries("")) == {"own._any"}
     assert unlisted(with_entries("own._any")) == set()
+
+
+def test_a_variable_with_the_name_of_a_check_is_no_entry():
+    code = f"""from {Problem.__module__} import Problem
+def protected(plan): yield Problem('', '')
+def listed(plan): return [protected for protected in plan]
+CHECKS = [listed]"""
+    assert unlisted({"plan/checks.py": ast.parse(code)}) == {"checks.protected"}
+
+
+def test_no_check_drops_the_problems_of_another():
+    defined = definitions(sources())
+    checks = {
+        name
+        for name, (node, names) in defined.items()
+        if getattr(node, "returns", None) and PROBLEM in references(node.returns, names)
+    }
+    dropping = {
+        short(name)
+        for name in checks
+        for each in ast.walk(defined[name][0])
+        if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call)
+        if {PROBLEM, *checks} & {*references(each.value.func, defined[name][1])}
+    }
+    assert not dropping, "add `yield` or `yield from`"
+
+
+def test_no_check_reads_an_observation_that_is_made_after_its_stage():
+    defined = definitions(sources())
+    node, names = defined[LIST]
+    assert [*map(ast.unparse, node.value.keys)] == [*map(str, Stage)], "list each stage once"
+    later = set().union(*OBSERVED_BEFORE.values())
+    assert later <= {each.name for each in fields(Observations)}
+    for stage, entries in zip(Stage, node.value.values, strict=True):
+        later -= OBSERVED_BEFORE.get(stage, set())
+        early = {
+            (short(name), each.attr)
+            for name in reachable(defined, references(entries, names))
+            for each in ast.walk(defined[name][0])
+            if isinstance(each, ast.Attribute) and each.attr in later
+            if getattr(each.value, "attr", None) == "observed"
+        }
+        assert not early, f"that field is still empty in {stage}"
 
 
 def test_no_other_code_refuses_an_update_with_a_configuration_error():
