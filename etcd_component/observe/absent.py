@@ -37,7 +37,7 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
         return cluster, ()
     members = _members(previous.owner, usable)
     silent = [each.name for each in asked if each not in usable]
-    marked = absent.left_out(previous, cluster, silent, members) if members else cluster
+    marked = absent.left_out(plan, silent, members) if members else cluster
     if marked is cluster:
         return cluster, ()
     if reached == asked and absent.restart_ruling(cluster, members).is_refused:

@@ -11,10 +11,10 @@ from etcd_component.model.errors import ConfigurationError, InvalidInventory, In
 from etcd_component.plan import adoption, adoption_upgrade, release_faults
 from etcd_component.plan.adoption_wanted import passwords, wanted
 from etcd_component.plan.root_password import recorded as recorded_password
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.discovery import uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 
@@ -41,13 +41,13 @@ class Inspected:
     """The members that are known to be still to adopt, by instance."""
 
 
-def inspected(
-    previous: ClusterRecord, cluster: Cluster, checksums: releases.Checksums
-) -> Inspected:
+def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
     """Ask all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
-    settings, has_begun = cluster.settings, previous.adoption.has_begun
+    cluster, settings = plan.cluster, plan.cluster.settings
+    has_begun = plan.adoption is not None and plan.adoption.has_begun
     # The update that began the adoption may have read root's password from a node.
-    known = recorded_password(previous, cluster) if has_begun and settings.requires_login else ""
+    may_know = has_begun and settings.requires_login
+    known = recorded_password(plan.previous, cluster) if may_know else ""
     request = Request(
         root_password=settings.root_password or known,
         passwords=passwords(cluster),
@@ -57,7 +57,7 @@ def inspected(
     answers = inspect([instance.node for instance in cluster.present], request)
     by_instance = dict(zip(cluster.present, answers, strict=True))
     if has_begun:
-        return _resumed(previous, cluster, by_instance)
+        return _resumed(plan, by_instance)
     return _first(cluster, by_instance, checksums)
 
 
@@ -94,18 +94,17 @@ def _first(
     return Inspected(cluster, members)
 
 
-def _resumed(
-    previous: ClusterRecord, cluster: Cluster, answers: Mapping[Instance, Inspection]
-) -> Inspected:
+def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspected:
     """Compare the inventory with the members that still run as before.
 
     An interrupted update may have left a member down, which only the next one starts. So nothing
     else is refused here: each node checks the cluster's health before it stops its member.
     """
+    cluster, to_adopt = plan.cluster, [member.instance for member in plan.joining]
     waiting = {
         each: found
         for each, answer in answers.items()
-        if each.name not in previous.members
+        if each in to_adopt
         and isinstance(found := _member(cluster, each, answer), Found)
         and found.origin != OURS
         and not obstacles(found)

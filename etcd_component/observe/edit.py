@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 from etcd_component.observe import occupants, restore_file
-from etcd_component.plan import scope
 from etcd_component.plan.types import StackPlan
 
 
@@ -13,6 +12,5 @@ def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
     if plan.run.can_check_restores:
         seen = replace(seen, snapshots=restore_file.observed(plan))
     if may_connect:
-        clusters = plan.configuration.clusters
-        seen = replace(seen, occupants=occupants.observed(scope.concerned(plan), clusters))
+        seen = replace(seen, occupants=occupants.observed(plan))
     return replace(plan, observed=seen)

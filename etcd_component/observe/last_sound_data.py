@@ -18,7 +18,7 @@ def observed(stack: StackPlan) -> StackPlan:
     damaged: list[str] = []
     sound: list[str] = []
     for plan in stack.clusters:
-        if plan.leaving and not plan.restore:
+        if plan.undeclared and not plan.restore:
             damaged += (voters := [*_damaged_voters(plan)])
             if len(voters) == len(plan.cluster.voters):
                 sound += _sound_leavers(plan)
@@ -39,7 +39,7 @@ def _damaged_voters(plan: ClusterPlan) -> Iterator[str]:
 
 
 def _sound_leavers(plan: ClusterPlan) -> Iterator[str]:
-    for each in (plan.previous.of(member.name) for member in plan.leaving):
+    for each in (plan.previous.of(member.name) for member in plan.undeclared):
         facts = _facts(plan.cluster, each.data_dir, each.claimed_with)
         if facts and facts.stage == "joined" and not _is_damaged(facts):
             yield each.name

@@ -3,27 +3,28 @@
 Either may be wrong: a number was mistyped, or a state from before a replacement was imported.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Instance
 from etcd_component.plan import removals
 from etcd_component.plan.observations import Occupants
+from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import nodes
 
 
-def observed(previous: StackRecord, clusters: Sequence[Cluster]) -> Occupants:
+def observed(plan: StackPlan) -> Occupants:
     """What the contested machines answer. Usually there are none, and nothing is asked."""
 
     def occupant(instance: Instance) -> str:
-        if not (owner := previous.cluster(instance.cluster).owner):
+        if not (owner := plan.previous.cluster(instance.cluster).owner):
             return ""
         facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
         return facts.instance if isinstance(facts, Facts) and facts.owner == owner else ""
 
-    asked = removals.contested(previous, clusters)
+    asked = removals.contested(plan)
     return {
         (instance.cluster, instance.node.address): name
         for instance, name in zip(asked, for_each(occupant, asked), strict=True)

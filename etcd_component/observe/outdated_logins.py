@@ -24,7 +24,9 @@ def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
 
 def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
     """Try the logins of the members that leave in an update which takes back a destroy."""
-    leaving = (each for plan in stack.clusters if plan.unfinished_destroy for each in plan.leaving)
+    leaving = (
+        each for plan in stack.clusters if plan.unfinished_destroy for each in plan.undeclared
+    )
     needed: dict[Login, list[str]] = {}
     for each in leaving:
         if each.node:

@@ -15,12 +15,10 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, quorum_troubles
 from etcd_component.shared.space import defrag
-from etcd_component.state.records.cluster import ClusterRecord
 
 
 def to_ask(plan: ClusterPlan) -> list[Instance]:
@@ -35,19 +33,12 @@ def to_ask(plan: ClusterPlan) -> list[Instance]:
     members = [each.instance for each in plan.staying]
     applied = (plan.previous.of(each.name) for each in members)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
-    is_raised = any(has_lower_quota(plan.previous, plan.cluster, each) for each in members)
+    is_raised = any(each.raises_quota for each in plan.staying)
     return members if is_raised or is_interrupted else []
 
 
-def has_lower_quota(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> bool:
-    """Whether its installed configuration has a lower quota than the declared one."""
-    quota = quota_in(previous.of(instance.name).etcd_config)
-    return 0 < quota < cluster.settings.quota_bytes
-
-
 def left_out(
-    previous: ClusterRecord,
-    cluster: Cluster,
+    plan: ClusterPlan,
     silent: Collection[str],
     members: Sequence[ObservedMember],
 ) -> Cluster:
@@ -56,11 +47,12 @@ def left_out(
     `silent` are the instances that accept no SSH login or lack a disk, and `members` is what
     another one sees.
     """
+    cluster = plan.cluster
     # A member that runs on with its former quota would raise NOSPACE again at once.
     running = {each.name for each in members if not each.error}
     absent = [each for each in cluster.present if each.name in set(silent) - running]
     is_raised = defrag.raises_quota(members, cluster.settings.quota_bytes)
-    has_missed_it = all(has_lower_quota(previous, cluster, each) for each in absent)
+    has_missed_it = all(plan.members[each.name].raises_quota for each in absent)
     if not absent or not (is_raised or has_missed_it):
         return cluster
     return without(cluster, absent)

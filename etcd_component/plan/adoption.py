@@ -1,4 +1,4 @@
-"""The model of an adopted cluster, completed from the inspection or from its record. Pure."""
+"""This module plans an adoption, and completes the model from the inspection or the record."""
 
 import json
 from collections.abc import Collection, Sequence
@@ -24,7 +24,9 @@ def planned(
 ) -> AdoptionPlan | None:
     """Plan an adoption, pending or finished. Return None if this stack creates the cluster."""
     recorded, settings = previous.adoption, cluster.settings
-    found = of(previous, cluster)
+    found = settings.adoption or recorded.found
+    if found is None and settings.adopt:  # The members are not inspected yet.
+        found = Adoption(settings.adopt, members=tuple(each.name for each in cluster.present))
     if found is None:
         return None
     lifts_safeguard = previous.protected and not settings.safeguard
@@ -40,20 +42,6 @@ def planned(
         orders_guards=not (lifts_safeguard or destroy),
         notified=frozenset(notified),
     )
-
-
-def of(previous: ClusterRecord, cluster: Cluster) -> Adoption | None:
-    """The adoption of a cluster, past or to come; None for a cluster that this stack creates."""
-    settings = cluster.settings
-    known = settings.adoption or previous.adoption.found
-    if known or not settings.adopt:
-        return known
-    return Adoption(settings.adopt, members=tuple(each.name for each in cluster.present))
-
-
-def pending(previous: ClusterRecord, cluster: Cluster) -> Adoption | None:
-    """The adoption that this update begins or continues."""
-    return None if previous.adoption.is_finished else of(previous, cluster)
 
 
 def is_undecided(previous: ClusterRecord, cluster: Cluster) -> bool:

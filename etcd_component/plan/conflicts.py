@@ -87,7 +87,7 @@ def _needing_etcd(plan: ClusterPlan) -> list[Operation]:
     asked = {
         Operation.RESTART: bool(plan.restarting),
         Operation.GROW: bool(plan.joining),
-        Operation.SHRINK: bool(plan.departing),
+        Operation.SHRINK: bool(plan.leaving),
         Operation.RESTORE: plan.restore is not None,
         Operation.REPAIR: any(each.is_repair_raised for each in plan.present),
         Operation.REJOIN: any(each.is_rejoin_raised for each in plan.present),

@@ -17,7 +17,7 @@ def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a shrink that would leave only voters that could not start again."""
     for plan in stack.clusters:
         voters = [each.name for each in plan.cluster.voters]
-        sound = [each.name for each in plan.leaving if each.name in stack.observed.sound_data]
+        sound = [each.name for each in plan.undeclared if each.name in stack.observed.sound_data]
         if sound and all(name in stack.observed.damaged_data for name in voters):
             yield Problem(
                 "",

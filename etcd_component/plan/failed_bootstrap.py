@@ -25,19 +25,14 @@ def planned(
     # A node with a member refuses a new ID of the stack, unless it is adopted. After a failed first
     # update the ID exists, and members may run that the state does not show.
     may_run = previous.instances or previous.owner or (adoption and adoption.is_pending)
+    has_other_founders = bool(previous.founders) and previous.founders != cluster.founders
     return BootstrapPlan(
         # An adopted cluster has no founders. Beside the survivors of a destroy, the founders would
         # form an empty cluster with the same ID.
         is_allowed=not (adoption or (destroy and destroy.survivors)),
         is_first_attempt=previous.available and not (may_run or restore_number),
-        is_corrected=founders_changed(previous, cluster),
+        is_corrected=has_other_founders and not previous.is_formed,
     )
-
-
-def founders_changed(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether the inventory has other founding members than recorded, and none has joined."""
-    recorded = previous.founders
-    return bool(recorded) and not previous.is_formed and recorded != cluster.founders
 
 
 def unjoined(

@@ -6,25 +6,21 @@ from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
-from etcd_component.plan import restore
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import ClusterPlan, FencingPlan
+from etcd_component.plan.types import ClusterPlan, FencingPlan, RestorePlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> FencingPlan:
+def planned(previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None) -> FencingPlan:
     """Find the machines that miss a restore, and those that come back after one."""
+    last = max(previous.restored, previous.restoring, restore.wanted.number if restore else 0)
     return FencingPlan(
-        tuple(left_behind(previous, cluster)),
-        tuple(returning(previous, cluster, previous.restored)),
+        tuple(_left_behind(previous, cluster, last)), tuple(_returning(previous, cluster))
     )
 
 
-def left_behind(previous: ClusterRecord, cluster: Cluster) -> list[LeftBehind]:
-    """The machines that may have data from before a restore when this update is done."""
-    wanted = restore.pending(previous, cluster)
-    last = max(previous.restored, previous.restoring, wanted.number if wanted else 0)
+def _left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[LeftBehind]:
     is_lost = {instance.name: instance.lost for instance in cluster.instances}
     found = [
         LeftBehind(
@@ -51,13 +47,12 @@ def _is_taken_back(previous: ClusterRecord, cluster: Cluster, machine: LeftBehin
     )
 
 
-def returning(previous: ClusterRecord, cluster: Cluster, restored: int) -> list[Instance]:
-    """The members that were lost during restore `restored`, and are no longer marked so."""
+def _returning(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     return [
         instance
         for instance in cluster.present
         if instance.name in previous.members
-        and previous.of(instance.name).joined_with.restored < restored
+        and previous.of(instance.name).joined_with.restored < previous.restored
         and previous.of(instance.name).is_removed_as_lost
     ]
 

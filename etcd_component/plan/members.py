@@ -8,15 +8,16 @@ from etcd_component.model import Cluster, Instance, Node
 from etcd_component.plan import moves, nodes
 from etcd_component.plan.pki_types import PkiPlan
 from etcd_component.plan.types import (
-    LeavingMember,
     MemberAction,
     MemberFiles,
     MemberPlan,
     Mode,
     Removal,
     RestorePlan,
+    UndeclaredMember,
     UnfinishedDestroy,
 )
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord, Rollout
 
@@ -40,6 +41,7 @@ def planned(
     def member(instance: Instance) -> MemberPlan:
         applied = previous.of(instance.name)
         files = MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
+        repairs = nodes.begins_repair(applied, instance)
         is_reached = not (instance.lost or instance.is_absent)
         return MemberPlan(
             instance=instance,
@@ -49,11 +51,12 @@ def planned(
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
             is_promoted=applied.is_learner and not instance.learner,
-            starts_early=previous.repairs(instance) or _gets_new_files(applied, cluster, files),
+            starts_early=repairs or _gets_new_files(applied, cluster, files),
             restarts=is_reached and _is_outdated(applied.rollout, version, files, *trusted),
+            raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
             repeats_rollout=applied.has_other_files,
-            rejoins=previous.rejoins(instance),
-            repairs=previous.repairs(instance),
+            rejoins=instance.rejoin > applied.reports.join.rejoin,
+            repairs=repairs,
             is_rejoin_raised=instance.rejoin > applied.joined_with.rejoin,
             is_repair_raised=instance.repair > applied.joined_with.repair,
             move=moves.planned(previous, instance, restore_number),
@@ -63,11 +66,11 @@ def planned(
     return MappingProxyType({instance.name: member(instance) for instance in cluster.instances})
 
 
-def leaving(previous: ClusterRecord, cluster: Cluster) -> tuple[LeavingMember, ...]:
+def undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[UndeclaredMember, ...]:
     """Return the members that are no longer declared, except those that were marked lost."""
     declared = {instance.name for instance in cluster.instances}
     return tuple(
-        LeavingMember(
+        UndeclaredMember(
             each.name,
             Node(each.address, each.claimed_with) if each.claimed_with else None,
             is_retained=each.stays_member,
@@ -77,7 +80,7 @@ def leaving(previous: ClusterRecord, cluster: Cluster) -> tuple[LeavingMember, .
     )
 
 
-def lost(
+def lost_removals(
     previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None
 ) -> tuple[Removal, ...]:
     """Plan the removal of lost members. Before the cluster is formed, no member lists them."""
@@ -96,7 +99,7 @@ def _arrival(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAct
     if mode is Mode.ADOPT:
         return MemberAction.ADOPT
     has_member = any(previous.of(each.name).is_member for each in cluster.present)
-    return MemberAction.JOIN if has_member or leaving(previous, cluster) else MemberAction.FOUND
+    return MemberAction.JOIN if has_member or undeclared(previous, cluster) else MemberAction.FOUND
 
 
 def _action(applied: InstanceRecord, instance: Instance, arrival: MemberAction) -> MemberAction:

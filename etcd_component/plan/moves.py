@@ -21,31 +21,17 @@ def planned(previous: ClusterRecord, instance: Instance, restore_number: int) ->
     return MovePlan(
         begins=previous.moves(instance),
         is_pending=previous.of(instance.name).move.announced != number(previous, instance),
-        expects_data_from=expects_data_from(previous, instance, restore_number),
+        expects_data_from=_expects_data_from(previous, instance, restore_number),
     )
 
 
-def moved(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
-    """The members that move in this update, or did in an earlier one."""
-    return [each for each in cluster.present if previous.has_moved(each)]
-
-
-def unfinished(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
-    """Those of them whose new peer URL the cluster may not know yet."""
-    return [
-        each
-        for each in moved(previous, cluster)
-        if previous.of(each.name).move.announced != number(previous, each)
-    ]
-
-
 def number(previous: ClusterRecord, instance: Instance) -> int:
-    """How often the member has got another address, this update included."""
+    """Count how often the member has got another address, this update included."""
     return previous.of(instance.name).move.count + previous.moves(instance)
 
 
-def expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
-    """The former address, as long as the node must find the member's data; else empty.
+def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
+    """Return the former address, as long as the node must find the member's data; else empty.
 
     That is until a counter is raised, so that the next update has nothing to change.
     """

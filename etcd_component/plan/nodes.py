@@ -5,6 +5,7 @@ from etcd_component.plan.origin import origin
 from etcd_component.plan.types import NodePlan, RestorePlan, UnfinishedDestroy
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
 
 
 def planned(
@@ -42,6 +43,11 @@ def is_correctable(previous: ClusterRecord, instance: Instance) -> bool:
     return was_tried and not (instance.lost or previous.is_permanent(instance.name))
 
 
+def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
+    """Tell whether `etcd_repair` was raised since the node was last claimed."""
+    return instance.repair > (applied.claim.counters.repair if applied.claim else 0)
+
+
 def _is_reinstalled(
     previous: ClusterRecord,
     instance: Instance,
@@ -53,7 +59,7 @@ def _is_reinstalled(
         applied.claim is None
         or (destroy is not None and applied.config is None)
         or previous.reinstalls(instance)
-        or previous.repairs(instance)
+        or begins_repair(applied, instance)
         or previous.moves(instance)
         or (restore is not None and restore.wanted.number != applied.claim.counters.restored)
     )

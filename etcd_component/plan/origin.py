@@ -4,9 +4,9 @@ from collections.abc import Container, Iterator, Sequence
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Instance
 from etcd_component.plan.problem import Problem
-from etcd_component.state.records.stack import StackRecord
+from etcd_component.plan.types import ClusterPlan
 
 
 def origin(instance: Instance) -> list[str]:
@@ -14,22 +14,17 @@ def origin(instance: Instance) -> list[str]:
     return [instance.node.address, instance.data_dir, "learner" if instance.learner else "voter"]
 
 
-def refusals(
-    previous: StackRecord, clusters: Sequence[Cluster], refused: Container[str]
-) -> Iterator[Problem]:
+def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[Problem]:
     """Refuse each member whose recorded origin the inventory contradicts.
 
     `refused` are the addresses that have an error already.
     """
-    for cluster in clusters:
-        record = previous.cluster(cluster.name)
-        for instance in cluster.instances:
-            if instance.lost or not record.is_permanent(instance.name):
-                continue
-            recorded = record.of(instance.name).origin
+    for plan in plans:
+        for member in plan.staying:
+            recorded = plan.previous.of(member.name).origin
             if not recorded:
                 continue
-            error = refusal(instance, recorded, has_moved=record.has_moved(instance))
+            error = refusal(member.instance, recorded, has_moved=member.move is not None)
             if error and error.place not in refused and recorded[0] not in refused:
                 yield error
 

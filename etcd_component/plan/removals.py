@@ -13,20 +13,19 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import origin, scope
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 
 
-def contested(previous: StackRecord, clusters: Sequence[Cluster]) -> list[Instance]:
-    """The new instances at an address where the state has a member that they would displace."""
-    leaving = _holders(undeclared(previous, clusters))
+def contested(stack: StackPlan) -> list[Instance]:
+    """Return the new instances at an address where the state has a member to displace."""
+    leaving = _holders(undeclared(scope.concerned(stack), stack.configuration.clusters))
     found = []
-    for cluster in clusters:
-        record = previous.cluster(cluster.name)
-        taken = {*leaving, *_holders(record.instances.values())}
-        found += [each for each in record.joining(cluster) if each.node.address in taken]
+    for plan in stack.clusters:
+        taken = {*leaving, *_holders(plan.previous.instances.values())}
+        found += [each.instance for each in plan.joining if each.instance.node.address in taken]
     return found
 
 
@@ -47,25 +46,23 @@ def unsafe(plan: StackPlan) -> list[Problem]:
     previous, clusters = scope.concerned(plan), plan.configuration.clusters
     occupants = plan.observed.occupants
     errors = [
-        *_renumbered(previous, clusters, occupants),
+        *_renumbered(plan.clusters, occupants),
         *_renamed(previous, clusters, whole_stack=plan.run.whole_stack),
         *_moved(previous, clusters, occupants),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
     refused = {error.place for error in errors}
-    errors += origin.refusals(previous, clusters, refused)
+    errors += origin.refusals(plan.clusters, refused)
     errors += _protected(previous, clusters, refused, occupants)
     return errors
 
 
-def _renumbered(
-    previous: StackRecord, clusters: Iterable[Cluster], occupants: Occupants
-) -> Iterable[Problem]:
+def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
     """A new number for an address that is another member of the same cluster."""
-    for cluster in clusters:
-        record = previous.cluster(cluster.name)
+    for plan in plans:
+        record, cluster = plan.previous, plan.cluster
         holders = _holders(record.instances.values())
-        moving = [each.name for each in cluster.instances if record.moves(each)]
+        moving = [each.name for each in plan.staying if each.begins_move]
         for instance in cluster.instances:
             holder = holders.get(instance.node.address)
             seen = occupants.get((cluster.name, instance.node.address), "")

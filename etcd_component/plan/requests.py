@@ -6,7 +6,6 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.words import join_words
 from etcd_component.plan import (
-    absent,
     ca_rotation,
     moves,
 )
@@ -105,7 +104,7 @@ def _during_adoption(plan: ClusterPlan) -> Iterator[Request]:
         for each in previous.instances.values()
         if each.is_claimed and each.address != declared.get(each.name, each.address)
     ]
-    lost = names_of(plan.marked_lost)
+    lost = names_of(plan.lost)
     yield Request(Operation.ADOPTION, "the cluster cannot be adopted")
     yield from _named(Operation.GROW, sorted(declared.keys() - adopted.members), "cannot join")
     yield from _named(Operation.SHRINK, sorted(adopted.members - declared.keys()), "cannot leave")
@@ -121,7 +120,7 @@ def _of_members(plan: ClusterPlan) -> Iterator[Request]:
     lost = names_of(plan.members_to(MemberAction.REMOVE_LOST))
     if Operation.CREATE not in plan.previous.under_way:
         yield from _named(Operation.GROW, names_of(plan.joining), "cannot join")
-    yield from _named(Operation.SHRINK, names_of(plan.leaving), "cannot leave")
+    yield from _named(Operation.SHRINK, names_of(plan.undeclared), "cannot leave")
     yield from _named(Operation.MOVE, moving, "cannot get a new address")
     yield from _named(Operation.REJOIN, names_of(plan.rejoining), "cannot rejoin")
     yield from _named(Operation.REPAIR, repaired, "cannot be repaired")
@@ -155,7 +154,7 @@ def _change(running: str, wanted: str) -> Iterator[Request]:
 def _of_settings(plan: ClusterPlan) -> Iterator[Request]:
     previous, cluster = plan.previous, plan.cluster
     yield from _named(Operation.RESTART, names_of(plan.restarting), "cannot restart")
-    if any(absent.has_lower_quota(previous, cluster, each) for each in cluster.present):
+    if any(each.raises_quota for each in plan.present):
         yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
     # An edit that skips steps has a refusal of its own, which names them all.
     if plan.pki.rotation.takes_step and not ca_rotation.skips_steps(plan):

@@ -1,4 +1,4 @@
-"""Which restore is done, which is pending, and how far that one has come."""
+"""This module decides whether an update restores the cluster, and where that begins."""
 
 import hashlib
 
@@ -8,20 +8,25 @@ from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.sources import LATEST
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import RestoreProgress
 
 
 def planned(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     """Plan the restore that `etcd_restore` asks for, unless it was done."""
-    wanted = pending(previous, cluster)
-    if wanted is None:
+    wanted, members = cluster.settings.restore, previous.members
+    # Without a state, a restore that is done would replace all data a second time.
+    if not (wanted and previous.available and wanted.number > previous.restored):
         return None
-    members = previous.members
+    recorded = (previous.of(each.name) for each in cluster.instances)
+    begun = next((each for each in recorded if each.restore.prepared == wanted.number), None)
+    begun_at = begun.name if begun else ""
+    request = hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
     return RestorePlan(
         wanted=wanted,
-        seed=seed(previous, cluster),
-        request=request(wanted),
-        begun_at=begun_at(previous, cluster),
-        begun_source=begun_source(previous, cluster),
+        seed=wanted.survivor or begun_at or wanted.seed or cluster.voters[0].name,
+        request=request,
+        begun_at=begun_at,
+        begun_source=_begun_source(begun.restore, wanted, request) if begun else "",
         backs_up_first=cluster.settings.backup is not None and not wanted.skip_backup,
         to_fence=tuple(each for each in cluster.instances if each.lost and each.name in members),
     )
@@ -43,63 +48,18 @@ def last_number(
     return max(wanted.number if wanted else 0, *begun, claimed, previous.restored)
 
 
-def pending(previous: ClusterRecord, cluster: Cluster) -> Restore | None:
-    """The restore that `etcd_restore` asks for, unless it was done.
-
-    None if the state cannot be read: all data would be replaced a second time.
-    """
-    wanted = cluster.settings.restore
-    is_new = wanted and previous.available and wanted.number > previous.restored
-    return wanted if is_new else None
-
-
-def begun_at(previous: ClusterRecord, cluster: Cluster) -> str:
-    """The instance that the pending restore has begun with; empty if it has not begun."""
-    wanted = pending(previous, cluster)
-    for each in cluster.instances:
-        if wanted and previous.of(each.name).restore.prepared == wanted.number:
-            return each.name
-    return ""
-
-
-def seed(previous: ClusterRecord, cluster: Cluster) -> str:
-    """The instance that gets the backup of a pending restore; else the first voter."""
-    wanted = pending(previous, cluster)
-    chosen = wanted and (wanted.survivor or begun_at(previous, cluster) or wanted.seed)
-    return chosen or cluster.voters[0].name
-
-
-def needs_age(previous: ClusterRecord, cluster: Cluster, instance: str) -> bool:
-    """Whether an instance encrypts backups, or decrypts one for the pending restore."""
-    backup, wanted = cluster.settings.backup, pending(previous, cluster)
-    decrypts = wanted and wanted.keys and instance == seed(previous, cluster)
-    return bool(decrypts or (backup and backup.encrypted_for))
-
-
-def request(wanted: Restore) -> str:
-    """A digest of `from`, by which a later attempt knows whether it was corrected."""
-    return hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
-
-
-def begun_source(previous: ClusterRecord, cluster: Cluster) -> str:
-    """The backup or kept data that the pending restore has begun with.
-
-    Empty without one, or if `from` was corrected since.
-    """
-    wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
-    if not (wanted and instance):
-        return ""
-    progress = previous.of(instance).restore
-    source, former = progress.source, progress.request
-    # Release 0.2 recorded no request.
-    is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
-    return source if is_same and (BackupName.parse(source) or is_kept_name(source)) else ""
-
-
 def deletes_former_data(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether this update deletes the data from before a restore."""
+    """Tell whether `rm_former_data` is set, and a member has yet to delete that data."""
     wanted = cluster.settings.restore
-    if not (wanted and wanted.rm_former_data) or pending(previous, cluster):
+    if not (wanted and wanted.rm_former_data):
         return False
     members = map(previous.of, previous.present)
     return any(member.restore.cleaned != wanted.number for member in members)
+
+
+def _begun_source(progress: RestoreProgress, wanted: Restore, request: str) -> str:
+    """Return the backup or kept data that the seed has prepared, unless `from` was corrected."""
+    source, former = progress.source, progress.request
+    # Release 0.2 recorded no request.
+    is_same = former == request if former else wanted.backup in {LATEST, source}
+    return source if is_same and (BackupName.parse(source) or is_kept_name(source)) else ""

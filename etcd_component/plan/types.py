@@ -103,6 +103,8 @@ class MemberPlan:
     starts_early: bool
     """If its etcd is stopped, it starts before any member joins, restarts or leaves."""
     restarts: bool
+    raises_quota: bool
+    """Its installed configuration has a lower quota than the declared one."""
     repeats_rollout: bool
     """An interrupted update has installed other files, so the member restarts if it loaded them."""
     rejoins: bool
@@ -110,7 +112,7 @@ class MemberPlan:
     repairs: bool
     """Its claim begins a repair."""
     is_rejoin_raised: bool
-    """`etcd_rejoin` has grown since the member joined. A destroy alone only sets `rejoins`."""
+    """`etcd_rejoin` has grown. After a destroy, `rejoins` is also true for an unchanged value."""
     is_repair_raised: bool
     """`etcd_repair` has grown since the member joined, so a repair begins or continues."""
     move: MovePlan | None
@@ -134,8 +136,8 @@ class MemberPlan:
 
 
 @dataclass(frozen=True, slots=True)
-class LeavingMember:
-    """A member is no longer declared, so it leaves at the end of the update."""
+class UndeclaredMember:
+    """A member is no longer declared, so Pulumi deletes it at the end of the update."""
 
     name: str
     node: Node | None
@@ -166,7 +168,7 @@ class BootstrapPlan:
     """The update replaces the recorded founders, none of which has joined."""
 
 
-def names_of(members: Iterable[MemberPlan | LeavingMember | Removal | Instance]) -> list[str]:
+def names_of(members: Iterable[MemberPlan | UndeclaredMember | Instance]) -> list[str]:
     """Return the names of these members in their order."""
     return [each.name for each in members]
 
@@ -264,9 +266,9 @@ class ClusterPlan:
     bootstrap: BootstrapPlan
     members: Mapping[str, MemberPlan]
     """Each declared instance has an entry under its name, in the order of their numbers."""
-    leaving: tuple[LeavingMember, ...]
-    lost: tuple[Removal, ...]
-    unjoined: tuple[Removal, ...]
+    undeclared: tuple[UndeclaredMember, ...]
+    lost_removals: tuple[Removal, ...]
+    unjoined_removals: tuple[Removal, ...]
     """The cluster may list these instances, which never joined, under an outdated peer URL."""
     deletes_instances: bool
     """Pulumi deletes the resources of an instance, which need not be a member."""
@@ -327,14 +329,14 @@ class ClusterPlan:
         return [each for each in self.staying if each.rejoins]
 
     @property
-    def marked_lost(self) -> list[MemberPlan]:
+    def lost(self) -> list[MemberPlan]:
         """Return the instances that are lost, including those that were removed before."""
         return self.members_to(MemberAction.REMOVE_LOST, MemberAction.IGNORE_LOST)
 
     @property
-    def departing(self) -> list[LeavingMember]:
+    def leaving(self) -> list[UndeclaredMember]:
         """Return the undeclared members that really leave, because Pulumi does not retain them."""
-        return [each for each in self.leaving if not each.is_retained]
+        return [each for each in self.undeclared if not each.is_retained]
 
     @property
     def moving(self) -> list[MemberPlan]:

@@ -37,7 +37,7 @@ def remaining(plan: ClusterPlan, report: Report) -> ClusterPlan:
 
 
 def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
-    leaving = names_of(plan.departing)
+    leaving = names_of(plan.leaving)
     facts = {row.name: row.facts for row in report.rows if row.facts}
     listed = {
         url

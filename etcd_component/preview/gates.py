@@ -44,7 +44,7 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
     if reason := _lower_quota(rows, plan):
         yield reason
         return
-    for lost in [row for row in rows if row.name in names_of(plan.marked_lost)]:
+    for lost in [row for row in rows if row.name in names_of(plan.lost)]:
         rows.remove(lost)
         verdict = leaving.remove_lost(lost.observed, _members(rows))
         if isinstance(verdict, Refuse):
@@ -124,7 +124,7 @@ def _missing_disk(report: Report, plan: ClusterPlan) -> str:
     """Why a member that the update would start cannot run; empty if all have their disks."""
     early = (each for each in plan.present if each.starts_early)
     started = names_of([*early, *plan.rejoining, *plan.restarting, *plan.joining])
-    gone = names_of([*plan.marked_lost, *plan.departing])
+    gone = names_of([*plan.lost, *plan.leaving])
     for row in report.rows:
         is_restored = plan.restore and row.name not in gone
         if (is_restored or row.name in started) and row.facts and row.facts.missing_disk:
@@ -147,7 +147,7 @@ def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
     reasons = (
         quota.lowering_objection(row.name, row.observed.size, row.observed.quota, wanted)
         for row in sorted(rows, key=lambda row: -row.observed.size)
-        if row.name not in names_of(plan.marked_lost) and (plan.restarting or plan.joining)
+        if row.name not in names_of(plan.lost) and (plan.restarting or plan.joining)
     )
     return next(filter(None, reasons), "")
 
@@ -260,7 +260,7 @@ def _leaving(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
         name: ObservedMember(name, error="", healthy=True) for name in names_of(plan.cluster.voters)
     }
     voters |= {each.name: each for each in _members(rows) if each.is_voter}
-    for name in names_of(plan.departing):
+    for name in names_of(plan.leaving):
         own = voters.pop(name, None)
         if own and isinstance(verdict := leaving.leave(own, [*voters.values()]), Refuse):
             yield f"{name} could not leave: {verdict.reason}"

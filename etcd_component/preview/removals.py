@@ -12,6 +12,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import left_behind
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.removals import by_cluster, successor, undeclared
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import retained
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
@@ -21,29 +22,26 @@ from etcd_component.state.records.stack import StackRecord
 
 def leaving(
     previous: StackRecord,
-    clusters: Sequence[Cluster] = (),
+    plans: Sequence[ClusterPlan] = (),
     handed_back: Mapping[str, bool] = MappingProxyType({}),
     occupants: Occupants = MappingProxyType({}),
 ) -> Iterator[str]:
     """The removed members, and whether their data is deleted: a sentence for each cluster.
 
-    Without `clusters`, what `pulumi destroy` removes. The state does not show a hand-back, so
+    Without `plans`, it describes `pulumi destroy`. The state does not show a hand-back, so
     `handed_back` has the answer for the instances whose nodes were asked.
     """
+    clusters = [plan.cluster for plan in plans]
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
         installed = [each for each in instances if each.is_installed]
         yield from replaced(installed, occupants)
         contacted = [each for each in installed if not successor(each, occupants)]
-        cluster = next((each for each in clusters if each.name == name), None)
-        whole = cluster is None
+        plan = next((each for each in plans if each.cluster.name == name), None)
+        whole = plan is None
         if kept := [each for each in contacted if (each.retained if whole else each.stays_member)]:
             contacted = [each for each in contacted if each not in kept]
-            yield (
-                retained.of_members(previous.cluster(name), cluster, kept)
-                if cluster
-                else retained.of_cluster(name, kept)
-            )
+            yield (retained.of_members(plan, kept) if plan else retained.of_cluster(name, kept))
         returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(

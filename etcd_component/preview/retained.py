@@ -7,21 +7,19 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model import Cluster
-from etcd_component.plan import restore
 from etcd_component.plan.retained import STATE_ONLY, real_removal
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview.changes.phrases import agreeing, sentence
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 
 
-def of_members(previous: ClusterRecord, cluster: Cluster, kept: Sequence[InstanceRecord]) -> str:
+def of_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
     """The sentences about members that are no longer declared, and do not leave."""
-    effect = f"STAY<S|> IN cluster {cluster.name}, and keep<s|> running with <its|their> data"
-    if restore.pending(previous, cluster):
+    effect = f"STAY<S|> IN cluster {plan.cluster.name}, and keep<s|> running with <its|their> data"
+    if plan.restore:
         effect = "<is|are> NOT STOPPED for the restore, and keep<s|> the former data"
     elif extra := sum(not each.is_learner for each in kept):
-        voters = len(cluster.voters) + extra
+        voters = len(plan.cluster.voters) + extra
         effect += (
             f". The cluster then has {voters} voters and needs {quorum(voters)} for a quorum, so"
             " do not switch <that machine|those machines> off"

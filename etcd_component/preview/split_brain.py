@@ -27,14 +27,14 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
         if not ({*side.names} <= {*names_of(plan.rejoining)} and sides.side_to_join(side, found))
         if side.running or not {*side.names} <= _losing_data(plan)
     ]
-    lost = [name for name in names_of(plan.marked_lost) if sides.side_of(name, found)]
+    lost = [name for name in names_of(plan.lost) if sides.side_of(name, found)]
     # The restart gate lets a higher quota pass, but no update starts a stopped side.
     restarts = plan.restarting and not (raises_quota and all(side.running for side in remaining))
-    changes = restarts or plan.joining or plan.rejoining or plan.departing or lost
+    changes = restarts or plan.joining or plan.rejoining or plan.leaving or lost
     if not changes or len(remaining) <= 1:
         return ""
     return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"
 
 
 def _losing_data(plan: ClusterPlan) -> set[str]:
-    return {*names_of([*plan.rejoining, *plan.departing, *plan.marked_lost])}
+    return {*names_of([*plan.rejoining, *plan.leaving, *plan.lost])}

@@ -78,7 +78,9 @@ class ClusterResources:
         self._done += restored
         self._restore_steps = restored
         self._done += move.register(context, instances, self._done)
-        self._done += [member.remove(instances, each, "lost", self._done) for each in plan.lost]
+        self._done += [
+            member.remove(instances, each, "lost", self._done) for each in plan.lost_removals
+        ]
         self._done += leader_zone.configure(plan, instances.values())
         members = self._take_over(bootstrap) if plan.adopting else self._join(bootstrap)
         self._done += members.values()
@@ -147,7 +149,7 @@ class ClusterResources:
         """
         model, context = self.model, self._context
         retained = self._child.merge(pulumi.ResourceOptions(retain_on_delete=True))
-        unjoined = {each.name: each for each in self.plan.unjoined}
+        unjoined = {each.name: each for each in self.plan.unjoined_removals}
         instances: dict[str, Instance] = {}
         removed: dict[str, pulumi.Resource] = {}
         recorded = adoption.record(context, self._child)

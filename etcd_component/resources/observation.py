@@ -57,7 +57,7 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
         if not plan.adopting:
             clusters.append(plan.cluster)
             continue
-        found = inspected(plan.previous, plan.cluster, stack.configuration.checksums)
+        found = inspected(plan, stack.configuration.checksums)
         version = found.cluster.settings.version
         if version != plan.cluster.settings.version and (advice := releases.advice(version)):
             warn(f"{plan.place}: " + advice)

@@ -72,7 +72,7 @@ class Reporter:
     def summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
         """Show which members leave, and in a preview all that changes."""
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
-        leaving = [*removals.leaving(scope.concerned(plan), clusters, occupants=occupants)]
+        leaving = [*removals.leaving(scope.concerned(plan), plan.clusters, occupants=occupants)]
         if not plan.run.is_preview:
             self.warn(*leaving)
             return

@@ -17,7 +17,6 @@ from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from tests.node.adoption import NEW, inspect, planned
 from tests.unit.checking import having_seen
-from tests.unit.exported import record_of
 from tests.unit.plans import plan_of, stack_plan_of
 
 pytestmark = pytest.mark.feature("adoption")
@@ -50,7 +49,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     assert (done.returncode, done.stderr) == (0, "\nNothing stands in the way of an adoption.\n")
     assert "#   pg-main:\n" in done.stdout
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    adopted = inspected(record_of(NEW), plan.clusters[0], plan.checksums)
+    adopted = inspected(plan_of(NEW, plan.clusters[0]), plan.checksums)
     cluster, settings = adopted.cluster, adopted.cluster.settings
     assert (settings.adopt, settings.root_password) == (former.cluster_id, foreign.PASSWORD)
     assert [(role.name, role.permissions[0].key) for role in settings.roles] == [
@@ -85,7 +84,7 @@ def test_an_environment_file_behind_a_shell_and_logins_by_certificate(nodes: Lab
     done = inspect(nodes, tmp_path, former.address(1))
     assert done.returncode == 0
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    cluster = inspected(record_of(NEW), plan.clusters[0], plan.checksums).cluster
+    cluster = inspected(plan_of(NEW, plan.clusters[0]), plan.checksums).cluster
     assert (cluster.settings.version, cluster.settings.auth) == ("3.5.35", False)
     assert cluster.instances[0].cert_names == ("node10",)
 

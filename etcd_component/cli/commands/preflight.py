@@ -70,7 +70,7 @@ def _inspected(plan: ClusterPlan) -> ClusterPlan:
     """Complete a cluster that is to be adopted. Raises InvalidInventory as an update would."""
     if not (plan.adopting and plan.cluster.settings.adopt):
         return plan
-    found = inspected(plan.previous, plan.cluster, releases.published())
+    found = inspected(plan, releases.published())
     return plan_cluster(plan.previous, found.cluster, plan.now)
 
 

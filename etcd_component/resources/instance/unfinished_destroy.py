@@ -54,7 +54,7 @@ def leave(
     if not plan.unfinished_destroy:
         return []
     done: list[pulumi.Resource] = []
-    for member in plan.leaving:
+    for member in plan.undeclared:
         name, node = member.name, member.node
         if node is None:
             raise display.run_error(render(_unknown_login(name), cluster.terms))

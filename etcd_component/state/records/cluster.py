@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import Cluster, Instance, releases
+from etcd_component.model import Instance, releases
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
 from etcd_component.shared.operations.operations import Operation, Situation
@@ -116,30 +116,12 @@ class ClusterRecord:
         """
         return not self.available or self.of(instance).is_member
 
-    # ---- compared with today's model
-
-    def joining(self, cluster: Cluster) -> list[Instance]:
-        """The instances that are yet to join."""
-        return [each for each in cluster.present if not self.of(each.name).is_member]
-
-    def leaving(self, cluster: Cluster) -> list[str]:
-        """Those of `present` that are no longer declared."""
-        declared = {instance.name for instance in cluster.instances}
-        return [name for name in self.present if name not in declared]
-
-    def rejoins(self, instance: Instance) -> bool:
-        """Whether `etcd_rejoin` was raised since its last recorded join."""
-        return instance.rejoin > self.of(instance.name).reports.join.rejoin
+    # ---- compared with a declared instance, whose login is chosen before there is a plan
 
     def reinstalls(self, instance: Instance) -> bool:
         """Whether `etcd_rejoin` was raised since its node was last claimed."""
         claim = self.of(instance.name).claim
         return instance.rejoin > (claim.counters.rejoin if claim else 0)
-
-    def repairs(self, instance: Instance) -> bool:
-        """Whether `etcd_repair` was raised since its node was last claimed."""
-        claim = self.of(instance.name).claim
-        return instance.repair > (claim.counters.repair if claim else 0)
 
     def moves(self, instance: Instance) -> bool:
         """Whether a member has another address than when its node was last claimed."""

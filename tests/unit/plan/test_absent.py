@@ -10,7 +10,7 @@ from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.plan.types import names_of
 from tests.unit.checking import having_seen
-from tests.unit.exported import record_of, state_after
+from tests.unit.exported import state_after
 from tests.unit.full_cluster import HIGH, LOW, RAISED, marked, members
 from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import cluster, record, recorded
@@ -28,7 +28,7 @@ def test_machines_are_asked_for_a_higher_quota_only(previous):
 
 def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
     for quota in (LOW, HIGH):
-        model = absent.left_out(record_of(previous), RAISED, ["etcd-2"], members(2, quota=quota))
+        model = absent.left_out(plan_of(previous, RAISED), ["etcd-2"], members(2, quota=quota))
         assert marked(model) == ["etcd-2"]
     assert names_of(plan_of(previous, model).restarting) == [
         "etcd-1",
@@ -40,13 +40,13 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
 
 
 def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
-    assert marked(absent.left_out(record_of(previous), RAISED, ["etcd-2"], members())) == []
-    assert marked(absent.left_out(record_of(previous), RAISED, [], members(2))) == []
+    assert marked(absent.left_out(plan_of(previous, RAISED), ["etcd-2"], members())) == []
+    assert marked(absent.left_out(plan_of(previous, RAISED), [], members(2))) == []
 
 
 def test_no_other_restart_leaves_a_machine_out(previous):
     other = cluster(5, quota_bytes=LOW, log_level="warn")
-    assert marked(absent.left_out(record_of(previous), other, ["etcd-2"], members(2))) == []
+    assert marked(absent.left_out(plan_of(previous, other), ["etcd-2"], members(2))) == []
 
 
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
@@ -57,7 +57,7 @@ def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
 
 def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):
     rotating = replace(RAISED, settings=replace(RAISED.settings, ca_trusted=(1, 2)))
-    model = absent.left_out(record_of(previous), rotating, ["etcd-2"], members(2))
+    model = absent.left_out(plan_of(previous, rotating), ["etcd-2"], members(2))
     run = record(model, before=previous)
     remote = [each for each in run.resources.values() if each.type.startswith("command:remote")]
     frozen = {each.name for each in remote if "*" in each.ignore_changes}

@@ -22,6 +22,7 @@ from etcd_component.status.results import Observation
 from tests.unit.checking import refused
 from tests.unit.cli.inspections import on
 from tests.unit.exported import export
+from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
 from tests.unit.running import declared, found
 
@@ -115,7 +116,7 @@ def test_inspect_and_an_adoption_do_not_advise_to_start_erased_members(monkeypat
     assert (inventory, findings.count("\n")) == ("", 1)
     monkeypatch.setattr(adoption, "inspect", lambda *_: answers)
     with pytest.raises(InvalidInventory) as refused:
-        adoption.inspected(ClusterRecord("etcd"), declared(), {})
+        adoption.inspected(plan_of(ClusterRecord("etcd"), declared()), {})
     for text in (findings, str(refused.value)):
         assert "has erased 2 of 3 members (etcd-1 and etcd-2)" in text
         assert "etcd-2-20261221T074109Z-r7.db" in text

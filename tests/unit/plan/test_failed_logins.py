@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.observe import logins, outdated_logins
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.plan.observations import Machine
-from etcd_component.plan.types import LeavingMember, UnfinishedDestroy
+from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.ssh.probe import Answer
 from tests.unit.checking import having_seen, in_run
@@ -48,7 +48,9 @@ def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypat
     plans = tuple(
         replace(
             plan,
-            leaving=(LeavingMember(f"{plan.cluster.name}-2", INSTANCE.node, is_retained=False),),
+            undeclared=(
+                UndeclaredMember(f"{plan.cluster.name}-2", INSTANCE.node, is_retained=False),
+            ),
             unfinished_destroy=UnfinishedDestroy((), survivors=()),
         )
         for plan in stack.clusters

@@ -61,7 +61,8 @@ def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous)
     (error,) = returning(previous, model, 1)
     assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
     assert "etcd_rejoin" not in str(error)
-    assert [each.name for each in fencing.returning(record_of(previous), model, 1)] == [
+    plan = plan_of(replace(record_of(previous), restored=1), model)
+    assert [each.name for each in plan.fencing.returning] == [
         "etcd-1",
         "etcd-2",
     ]

@@ -44,8 +44,9 @@ def refusals(previous, model):
 
 
 def preview(previous, model):
-    leaving = [*removals.leaving(stack_of(previous), [model])]
-    return planned(stack_plan_of(previous, model, now=NOW), leaving).text
+    plan = stack_plan_of(previous, model, now=NOW)
+    leaving = [*removals.leaving(stack_of(previous), plan.clusters)]
+    return planned(plan, leaving).text
 
 
 @each_operation

@@ -191,8 +191,8 @@ def test_a_change_of_version_is_checked_against_the_running_versions(
 def test_planned_changes_follow_from_state_and_inventory() -> None:
     def changes(model):
         plan = plan_of(state_after(recorded(cluster(3))), model)
-        assert (plan.restore, plan.marked_lost) == (None, [])
-        return names_of(plan.restarting), names_of(plan.joining), names_of(plan.departing)
+        assert (plan.restore, plan.lost) == (None, [])
+        return names_of(plan.restarting), names_of(plan.joining), names_of(plan.leaving)
 
     assert changes(cluster(3)) == ([], [], [])
     assert changes(cluster(3, quota_bytes=16 << 30)) == (["etcd-1", "etcd-2", "etcd-3"], [], [])

@@ -44,7 +44,8 @@ class Removals(NamedTuple):
 def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
     return Removals(
         tuple(unsafe(stack_plan_of(previous, *clusters))),
-        *(tuple(each(stack_of(previous), clusters)) for each in (leaving, safeguards)),
+        tuple(leaving(stack_of(previous), stack_plan_of(previous, *clusters).clusters)),
+        tuple(safeguards(stack_of(previous), clusters)),
     )
 
 

@@ -36,15 +36,16 @@ def having(recording):
 @pytest.mark.parametrize("prefix", ["etcd", "etcd-3", "etcd-3-"])
 def test_a_retained_member_stays_a_voter_and_is_not_lost(having, prefix):
     previous = having(prefix)
-    (text,) = leaving(previous, [cluster(2)])
+    (text,) = leaving(previous, [plan_of(previous, cluster(2))])
     assert "it STAYS IN cluster etcd, and keeps running with its data" in text
     assert "then has 3 voters and needs 2" in text
     assert "run `pulumi up` without retain_on_delete" in text
-    assert not plan_of(previous, cluster(2)).departing
+    assert not plan_of(previous, cluster(2)).leaving
 
 
 def test_a_member_leaves_with_its_data_if_only_the_uninstall_is_retained(having):
-    (text,) = leaving(having("etcd-3-node"), [cluster(2)])
+    previous = having("etcd-3-node")
+    (text,) = leaving(previous, [plan_of(previous, cluster(2))])
     assert "leaves cluster etcd; its data in /data/etcd is kept" in text
     assert "deleted" not in text
 

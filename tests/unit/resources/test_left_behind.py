@@ -8,14 +8,14 @@ import pytest
 from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor, Restore
-from etcd_component.plan import fencing, left_behind
+from etcd_component.plan import left_behind
 from etcd_component.preview import removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.left_behind import UNRECORDED
 from etcd_component.status.collect import desired
 from tests.unit import destroying
-from tests.unit.exported import export, record_of, stack_of, state_after
+from tests.unit.exported import export, stack_of, state_after
 from tests.unit.models import with_instance
 from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, node, record, recorded, run_after
@@ -94,7 +94,7 @@ def test_other_edits_and_other_clusters_get_no_warning(whole, tidied):
 
 def test_the_record_ends_with_a_member_on_the_machine_or_by_hand(tidied):
     def names(previous, model):
-        return [each.name for each in fencing.left_behind(record_of(previous), model)]
+        return [each.name for each in plan_of(previous, model).fencing.left_behind]
 
     state = state_after(tidied)
     assert names(state, hosts(1, 3)) == ["etcd-2"]

@@ -6,7 +6,6 @@ import pytest
 
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
-from etcd_component.plan import moves
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -61,7 +60,7 @@ def test_the_next_update_changes_nothing(move):
             second.get(key) for key in ("update", "delete", "triggers")
         ]
     assert record_of(after).instances["etcd-1"].address == NEW
-    assert not moves.unfinished(record_of(after), moved())
+    assert not plan_of(after, moved()).moving
     assert stack_of(after).history(NEW, moved().instances[0]).has_moved
 
 
@@ -90,7 +89,7 @@ def test_a_reverted_move_runs_the_steps_that_it_had_not_reached(before, move):
 
 
 def test_a_later_rejoin_needs_no_data(move):
-    assert not moves.expects_data_from(record_of(state(move)), moved(rejoin=1).instances[0], 0)
+    assert not plan_of(state(move), moved(rejoin=1)).members["etcd-1"].move.expects_data_from
 
 
 @pytest.mark.parametrize(

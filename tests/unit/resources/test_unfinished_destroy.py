@@ -18,7 +18,7 @@ from tests.unit.checking import refused
 from tests.unit.destroying import THREE, created, only_nodes_left
 from tests.unit.exported import record_of, stack_of
 from tests.unit.models import with_instance
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.preview.summaries import summary
 from tests.unit.recording import cluster, node, record, recorded
 from tests.unit.stored_by_0_2 import STATE as STATE_OF_0_2
@@ -111,7 +111,9 @@ def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
     assert {"etcd-2-member", "etcd-3-member"} <= leave.depends_on
     # That step ends the unfinished destroy, after which no update would make the member leave.
     assert "etcd-1-leave" in update.command("etcd-access").depends_on
-    assert next(leaving(stack_of(failed), [two])).startswith(f"etcd-1 ({OLD}) leaves cluster etcd")
+    assert next(leaving(stack_of(failed), [plan_of(failed, two)])).startswith(
+        f"etcd-1 ({OLD}) leaves cluster etcd"
+    )
 
 
 def test_an_uninstalled_member_whose_line_is_deleted_is_removed_by_another():
