@@ -158,6 +158,15 @@ def test_no_check_drops_the_problems_of_another():
     assert not dropping, "add `yield` or `yield from`"
 
 
+def test_each_function_of_the_plan_has_a_caller():
+    """This finds an unlisted check that yields a text or a `Finding` instead of a `Problem`."""
+    defined = definitions(sources())
+    own = {name for name in defined if name.startswith("etcd_component.plan.")}
+    functions = {name for name in own if isinstance(defined[name][0], ast.FunctionDef)}
+    unused = functions - reachable(defined, defined.keys() - own)
+    assert not unused, "delete it, or have it yield a Problem and add it to CHECKS"
+
+
 def test_no_check_reads_an_observation_that_is_made_after_its_stage():
     defined = definitions(sources())
     node, names = defined[LIST]
