@@ -1,4 +1,4 @@
-"""The members that an unfinished destroy has erased, and the way back to their data. Pure.
+"""The members that an unfinished destroy has erased, and the recovery of their data. Pure.
 
 With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
 other nodes, and deletes the CA and root's password, so no update can continue that cluster. The
@@ -95,7 +95,7 @@ def removal(*, shares_stack: bool) -> Remedy:
     )
 
 
-def way_back(found: Remains, *, shares_stack: bool = False) -> Remedy:
+def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
     """Finish the destroy, and restore the newest data into a new cluster."""
     declare = Remedy("{step}, ", step=_by_hand("declare the cluster again"))
     return Remedy(
@@ -150,7 +150,7 @@ def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
         "cluster {name}: an unfinished destroy {loss}; {way}",
         name=record.name,
         loss=found.loss,
-        way=way_back(found, shares_stack=shares_stack),
+        way=data_recovery(found, shares_stack=shares_stack),
     )
 
 
@@ -162,7 +162,7 @@ def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
             continue
         if found := remains(plan.previous):
             text = f"{ruling.reason}, and {found.loss}"
-            remedy = way_back(found, shares_stack=len(stack.previous.clusters) > 1)
+            remedy = data_recovery(found, shares_stack=len(stack.previous.clusters) > 1)
         else:
             names = join_words([each.name for each in plan.previous.installed])
             text, remedy = f"{ruling.reason}, but not uninstalled {names}", ruling.remedy

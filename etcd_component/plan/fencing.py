@@ -60,7 +60,7 @@ def _returning(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
 def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse members that were lost in the last restore, and would return with their data."""
     restored, missed = plan.previous.restored, [*plan.fencing.returning]
-    if missed and (fix := _way_back(plan.previous, plan.cluster, restored, missed)):
+    if missed and (fix := _missing_edits(plan.previous, plan.cluster, restored, missed)):
         yield Problem(
             plan.place,
             f"{join_words([instance.name for instance in missed])} missed restore {restored},"
@@ -69,7 +69,7 @@ def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _way_back(
+def _missing_edits(
     previous: ClusterRecord, cluster: Cluster, restored: int, missed: list[Instance]
 ) -> Remedy | None:
     """What the inventory lacks for their return; None if nothing."""

@@ -76,8 +76,8 @@ def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
     """Whether the member list is known to have another peer URL than the declared one.
 
-    After an interrupted update the installed URL may not be the listed one, and the edit may be the
-    way back. Then the node decides, which sees the list.
+    After an interrupted update the installed URL may not be the listed one, and the edit may
+    revert it. Then the node decides, which sees the list.
     """
     if applied.peer_url in {"", instance.peer_url}:
         return False

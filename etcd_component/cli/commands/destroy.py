@@ -41,7 +41,7 @@ def removal(stack: str) -> None:
 
 
 def _erased(previous: StackRecord) -> Iterator[str]:
-    """What an earlier destroy has done, and the way back, which may have to begin before this."""
+    """What an earlier destroy has done, and the recovery, which may have to begin before this."""
     for record in previous.clusters.values():
         if text := erased_members.warning(record, shares_stack=len(previous.clusters) > 1):
             yield render(text, record.terms)

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import join
 from etcd_component.etcd_api.members import Member
 from etcd_component.model.words import join_words
-from etcd_component.plan.erased_members import Kept, Remains, way_back
+from etcd_component.plan.erased_members import Kept, Remains, data_recovery
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.found import ACCEPTED, Found
 from etcd_component.shared.machine.finding import Finding
@@ -61,7 +61,7 @@ def _snapshot(answer: Inspection, member: Member) -> str:
 
 def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Finding:
     names = tuple(sorted(member.name for member in gone))
-    # The way back copies the data of the last one, so that must be one that was seen.
+    # The recovery copies the data of the last one, so that must be one that was seen.
     seen = {each.name: each.data_dir for each in running}
     others = (each.name for each in running[0].members if each.started)
     left = {name: "" for name in others if name not in {*names, *seen}} | seen
@@ -74,7 +74,7 @@ def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Findin
         problem = f"a destroy or a reinstallation {found.loss}; a final snapshot is missing"
     # Logins are only tried while the cluster has a quorum.
     if not any(each.access.login == ACCEPTED or each.access.has_backup_login for each in running):
-        return Finding(problem, way_back(found))
+        return Finding(problem, data_recovery(found))
     removals = (Command(f"etcdctl member remove {member.id:x}") for member in gone)
     fix = Remedy(
         "the others still serve, so run {remove}, and {adopt}",

@@ -128,13 +128,13 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     found, ruling = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
     if found and (ruling.is_refused or not has_quorum):
         problem += f", and {found.loss}"
-        back = erased_members.way_back(found, shares_stack=cluster.shares_stack)
+        recovery = erased_members.data_recovery(found, shares_stack=cluster.shares_stack)
         if ruling.is_refused:
-            # That way finishes the destroy too, but not before the last copy of the data is safe.
-            return Finding(type_, problem, back)
+            # The recovery finishes the destroy too, once the last copy of the data is safe.
+            return Finding(type_, problem, recovery)
         # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
         has_data = found.kept is erased_members.Kept.DATA
-        return Finding(type_, problem, finish, alternative=keep if has_data else back)
+        return Finding(type_, problem, finish, alternative=keep if has_data else recovery)
     if ruling.is_refused:
         return Finding(
             type_, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, alternative=finish

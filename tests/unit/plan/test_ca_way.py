@@ -96,7 +96,7 @@ def test_each_edit_is_safe_or_gets_a_way_that_is(first, second, stage):
             assert record.pki == after(edit).pki
 
 
-def test_the_way_back_from_the_second_step_has_two_updates():
+def test_reverting_the_second_step_takes_two_updates():
     (found,) = problems(half(after(ROTATION[1]), ROTATION[2]), {})
     assert "CA 2 would no longer be trusted" in found.text
     assert found.remedy == (

@@ -1,4 +1,4 @@
-"""After `destroy --continue-on-error`, every command names the erased members and the way back."""
+"""After `destroy --continue-on-error`, every command names the erased members and the recovery."""
 
 from dataclasses import replace
 
@@ -79,7 +79,7 @@ def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypa
 
 
 @pytest.mark.parametrize(("settings", "way"), [({}, SNAPSHOT), ({"rm_data": False}, "to keep the")])
-def test_a_plain_destroy_that_has_cost_the_quorum_has_a_way_back_too(settings, way):
+def test_a_plain_destroy_that_has_cost_the_quorum_has_a_data_recovery_too(settings, way):
     finding = status(
         failed_at(cluster(3, **settings), 3, also=[root_password("etcd", 1), "etcd-certified"])
     )
