@@ -1,6 +1,6 @@
 """What each edit of a cluster asks of its clients: the one table for previews, updates and pages.
 
-`plan.client_needs` finds the rows that apply to an update, and `make docs` writes the pages.
+`plan.access.client_needs` finds the rows that apply to an update, and `make docs` writes the pages.
 """
 
 from __future__ import annotations

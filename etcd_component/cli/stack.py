@@ -23,7 +23,7 @@ from etcd_component.inventory.stack_file import as_written
 from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
-from etcd_component.plan import adoption
+from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, LoginSettings, keys
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
 from etcd_component.state import backend
@@ -118,7 +118,7 @@ class Stack:
                 return None
         configuration = load(self._get, environ, previous=previous, needs_ca=for_update)
         completed = (
-            adoption.from_record(previous.cluster(each.name), each)
+            adopted_cluster.from_record(previous.cluster(each.name), each)
             for each in configuration.clusters
         )
         return replace(configuration, clusters=tuple(completed))
@@ -144,7 +144,7 @@ class Stack:
             return replace(instance, node=node)
 
         found = [
-            adoption.from_record(self.previous.cluster(each.name), each)
+            adopted_cluster.from_record(self.previous.cluster(each.name), each)
             for each in clusters(self._of_clusters, exports(self.exported))
         ]
         if not found:

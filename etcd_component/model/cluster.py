@@ -102,7 +102,7 @@ class Instance:
     zone: str | None = None
     """The name of what fails together with its machine, such as an availability zone."""
     keeps_preference: bool = False
-    """Whether its machine is down and misses a change; see `plan.preferred_leaders`."""
+    """Whether its machine is down and misses a change; see `plan.settings.preferred_leaders`."""
 
     @property
     def name(self) -> str:

@@ -8,9 +8,10 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
-from etcd_component.plan import adoption, adoption_upgrade, release_faults
-from etcd_component.plan.adoption_wanted import passwords, wanted
-from etcd_component.plan.root_password import recorded as recorded_password
+from etcd_component.plan.access.root_password import recorded as recorded_password
+from etcd_component.plan.adoption import adopted_cluster, patch_upgrade
+from etcd_component.plan.adoption.wanted_member import passwords, wanted
+from etcd_component.plan.settings import etcd_bugs
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
@@ -78,13 +79,13 @@ def _first(
         for each, found in chosen.items()
     )
     members = {each.name: found for each, found in chosen.items() if isinstance(found, Found)}
-    cluster = adoption.from_inspection(cluster, [*members.values()])
+    cluster = adopted_cluster.from_inspection(cluster, [*members.values()])
     try:
-        cluster = adoption_upgrade.with_upgrade(cluster, members.values())
-        cluster = adoption.with_version(cluster, oldest_version(members.values()), checksums)
-        if is_changing := adoption.is_changing_version(members.values()):
-            cluster = adoption.ending_version_change(cluster, members.values())
-        release_faults.check_adoption(cluster.settings)
+        cluster = patch_upgrade.with_upgrade(cluster, members.values())
+        cluster = adopted_cluster.with_version(cluster, oldest_version(members.values()), checksums)
+        if is_changing := adopted_cluster.is_changing_version(members.values()):
+            cluster = adopted_cluster.ending_version_change(cluster, members.values())
+        etcd_bugs.check_adoption(cluster.settings)
     except InvalidValue as invalid:
         raise InvalidInventory([invalid.at(f"cluster {cluster.name}")]) from None
     wishes = {each: wanted(cluster, each) for each in answers}
@@ -116,7 +117,7 @@ def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspe
 
 
 def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[Finding]:
-    return [*mismatches(found, wish), *adoption_upgrade.problems(cluster.settings, found)]
+    return [*mismatches(found, wish), *patch_upgrade.problems(cluster.settings, found)]
 
 
 def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | Finding:

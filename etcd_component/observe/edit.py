@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.observe import occupants, restore_file
+from etcd_component.observe import installed_instances, restore_file
 from etcd_component.plan.types import StackPlan
 
 
@@ -12,5 +12,5 @@ def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
     if plan.run.can_check_restores:
         seen = replace(seen, snapshots=restore_file.observed(plan))
     if may_connect:
-        seen = replace(seen, occupants=occupants.observed(plan))
+        seen = replace(seen, occupants=installed_instances.observed(plan))
     return replace(plan, observed=seen)

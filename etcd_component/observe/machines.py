@@ -12,7 +12,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.observe import moves
-from etcd_component.plan import replaced_machines
+from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import CLOUD_INIT, NO_CLAIM, NO_DATA, Machine
 from etcd_component.plan.types import StackPlan
 from etcd_component.remote_agent.command_line import with_sudo

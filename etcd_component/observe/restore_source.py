@@ -14,7 +14,7 @@ from pathlib import Path
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
-from etcd_component.plan import latest_backup
+from etcd_component.plan.restore import latest_backup
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import BackupName

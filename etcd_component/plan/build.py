@@ -4,30 +4,16 @@ from dataclasses import replace
 
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
-from etcd_component.plan import (
-    access,
-    adoption,
-    backup_first,
-    ca_renewal,
-    ca_rotation,
-    cert_logins,
-    certificates,
-    client_needs,
-    failed_bootstrap,
-    fencing,
-    members,
-    preferred_leaders,
-    requests,
-    restore,
-    revocations,
-    root_password,
-    settings,
-    timers,
-    trust,
-    unfinished_destroy,
-)
-from etcd_component.plan.access_types import AccessPlan
-from etcd_component.plan.pki_types import PkiPlan
+from etcd_component.plan import operations
+from etcd_component.plan.access import cert_logins, client_needs, root_password, users
+from etcd_component.plan.access.types import AccessPlan
+from etcd_component.plan.adoption import adopted_cluster
+from etcd_component.plan.destroy import unfinished_destroy
+from etcd_component.plan.members import bootstrap, membership
+from etcd_component.plan.pki import ca_renewal, ca_rotation, certificates, revocations, trust_bundle
+from etcd_component.plan.pki.types import PkiPlan
+from etcd_component.plan.restore import fencing, progress
+from etcd_component.plan.settings import backup_first, changed_settings, preferred_leaders, timers
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan, Mode, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
@@ -53,41 +39,41 @@ def replan(plan: StackPlan, configuration: Configuration) -> StackPlan:
 def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> ClusterPlan:
     """Decide what the update does to get from the recorded cluster to the declared one."""
     destroy = unfinished_destroy.planned(previous, cluster)
-    adopted = adoption.planned(previous, cluster, destroy)
-    restoring = restore.planned(previous, cluster)
-    restore_number = restore.last_number(previous, cluster, destroy)
+    adopted = adopted_cluster.planned(previous, cluster, destroy)
+    restoring = progress.planned(previous, cluster)
+    restore_number = progress.last_number(previous, cluster, destroy)
     mode = _mode(previous, adopted)
-    bootstrap = failed_bootstrap.planned(previous, cluster, adopted, restore_number, destroy)
-    pki, users = _credentials(previous, cluster, now)
-    declared = members.planned(previous, cluster, mode, pki, restoring, restore_number, destroy)
+    founding = bootstrap.planned(previous, cluster, adopted, restore_number, destroy)
+    pki, access = _credentials(previous, cluster, now)
+    declared = membership.planned(previous, cluster, mode, pki, restoring, restore_number, destroy)
     plan = ClusterPlan(
         cluster=cluster,
         previous=previous,
         now=now,
         mode=mode,
-        bootstrap=bootstrap,
+        bootstrap=founding,
         members=declared,
-        undeclared=members.undeclared(previous, cluster),
-        lost_removals=members.lost_removals(previous, cluster, restoring),
-        unjoined_removals=failed_bootstrap.unjoined(previous, cluster, restoring, destroy),
+        undeclared=membership.undeclared(previous, cluster),
+        lost_removals=membership.lost_removals(previous, cluster, restoring),
+        unjoined_removals=bootstrap.unjoined(previous, cluster, restoring, destroy),
         deletes_instances=bool(previous.instances.keys() - declared.keys()),
         restore=restoring,
         restore_number=restore_number,
         abandoned_restore=0 if restoring else previous.restoring,
-        deletes_former_data=not restoring and restore.deletes_former_data(previous, cluster),
+        deletes_former_data=not restoring and progress.deletes_former_data(previous, cluster),
         fencing=fencing.planned(previous, cluster, restoring),
         unfinished_destroy=destroy,
         adoption=adopted,
         pki=pki,
-        access=users,
-        settings=settings.planned(previous, cluster),
+        access=access,
+        settings=changed_settings.planned(previous, cluster),
         zones=preferred_leaders.planned(previous, cluster),
         timers=timers.planned(previous, cluster),
-        backup_first=backup_first.planned(previous, cluster, bootstrap),
+        backup_first=backup_first.planned(previous, cluster, founding),
     )
     return replace(
         plan,
-        operations=tuple(requests.asked(plan)),
+        operations=tuple(operations.asked(plan)),
         client_needs=tuple(client_needs.planned(plan)),
         reads_clock=_reads_clock(plan),
     )
@@ -97,19 +83,19 @@ def _credentials(
     previous: ClusterRecord, cluster: Cluster, now: float
 ) -> tuple[PkiPlan, AccessPlan]:
     """Plan both together, because logins depend on the CAs, and certificates on the logins."""
-    trusted = trust.planned(previous, cluster.settings, now)
+    trusted = trust_bundle.planned(previous, cluster.settings, now)
     logins = cert_logins.planned(previous, cluster, trusted)
-    users = access.planned(previous, cluster, root_password.planned(previous, cluster), logins)
-    revoked, switching = revocations.planned(previous, cluster), users.switching_clients
+    access = users.planned(previous, cluster, root_password.planned(previous, cluster), logins)
+    revoked, switching = revocations.planned(previous, cluster), access.switching_clients
     pki = PkiPlan(
         trust=trusted,
         expired_ca=ca_renewal.expired(previous.pki, cluster.settings, now),
         rotation=ca_rotation.planned(previous.pki, cluster),
         certificates=certificates.planned(previous.pki, cluster, trusted, revoked, switching, now),
         revocations=revoked,
-        token_key=trust.token_key(previous.pki, cluster),
+        token_key=trust_bundle.token_key(previous.pki, cluster),
     )
-    return pki, users
+    return pki, access
 
 
 def _reads_clock(plan: ClusterPlan) -> bool:

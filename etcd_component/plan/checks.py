@@ -9,40 +9,30 @@ from dataclasses import replace
 from enum import Enum, auto
 from typing import Final
 
-from etcd_component.plan import (
-    absent,
-    adopted_settings,
-    adoption_refusals,
-    ca_rotation,
-    cert_logins,
-    cipher_suites,
-    conflicts,
-    connections,
-    deletions,
-    erased_members,
-    learners,
-    left_behind,
-    logins,
-    lost_voters,
-    machines,
-    migration,
-    moves,
-    outdated_plan,
-    preferred_leaders,
-    release_faults,
-    removals,
-    replaced_machines,
-    replacements,
-    restore_refusals,
-    retained,
-    revocations,
-    root_password,
-    running_etcd,
-    scope,
-    versions,
-    zones,
+from etcd_component.plan import conflicts
+from etcd_component.plan.access import cert_logins, root_password
+from etcd_component.plan.adoption import adopted_settings, adoption_refusals
+from etcd_component.plan.destroy import erased_members
+from etcd_component.plan.engine import (
+    from_0_1,
+    replace_option,
+    retain_option,
+    review_scope,
+    saved_plan,
 )
+from etcd_component.plan.machines import (
+    connections,
+    readiness,
+    replaced_machines,
+    running_etcd,
+    ssh_logins,
+    unreachable,
+)
+from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
+from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations
 from etcd_component.plan.problem import Problem
+from etcd_component.plan.restore import fence_warnings, restore_refusals
+from etcd_component.plan.settings import etcd_bugs, preferred_leaders, versions, zones
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
 Check = Callable[[StackPlan], Iterable[Problem]]
@@ -88,7 +78,7 @@ def _each_cluster(check: Callable[[ClusterPlan], Iterable[Problem]]) -> Check:
 
 
 CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
-    Stage.REPLACEMENT: [replacements.unsafe],
+    Stage.REPLACEMENT: [replace_option.unsafe],
     Stage.PRECONDITION: [
         _each_cluster(adoption_refusals.ruled_out),
         erased_members.lost_credentials,
@@ -100,7 +90,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         _each_cluster(conflicts.must_wait),
         _each_cluster(conflicts.must_wait_for_valid_ca),
         removals.unsafe,
-        migration.early_removal,
+        from_0_1.early_removal,
         _each_cluster(moves.without_certificate),
         _each_cluster(moves.of_learners),
         _each_cluster(learners.no_room_to_join),
@@ -108,21 +98,21 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.unsupported_edits),
         _each_cluster(ca_rotation.skipped_steps),
         _each_cluster(cipher_suites.only_rsa),
-        _each_cluster(release_faults.locks_out_patroni),
+        _each_cluster(etcd_bugs.locks_out_patroni),
         _each_cluster(root_password.unknown_password),
         restore_refusals.unsafe,
         restore_refusals.unusable_snapshot,
-        scope.clash_with_other_calls,
+        review_scope.clash_with_other_calls,
         cert_logins.ca_of_other_calls,
     ],
-    Stage.MACHINES: [machines.unusable],
-    Stage.ABSENT: [absent.no_voter_to_spare],
+    Stage.MACHINES: [readiness.unusable],
+    Stage.ABSENT: [unreachable.no_voter_to_spare],
     Stage.UNDO_DESTROY: [deletions.no_login_to_leave],
     Stage.CONNECTIONS: [connections.silent_ports, connections.failing_uploads],
     Stage.OBSERVED: [
         restore_refusals.done_on_other_nodes,
         running_etcd.in_the_way,
-        outdated_plan.changed_values,
+        saved_plan.changed_values,
     ],
     Stage.PREDICTION: [
         _each_cluster(versions.unsupported_change),
@@ -132,20 +122,20 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),
         _each_cluster(cert_logins.only_prepared),
-        _each_cluster(release_faults.known_bugs),
+        _each_cluster(etcd_bugs.known_bugs),
         _each_cluster(revocations.unknown_generations),
-        _each_cluster(absent.skipped_members),
-        _each_cluster(left_behind.weakened_fence),
+        _each_cluster(unreachable.skipped_members),
+        _each_cluster(fence_warnings.weakened_fence),
         _each_cluster(preferred_leaders.unreached_members),
         zones.weak_layout,
     ],
     Stage.UNDECLARED: [removals.unsafe],
     Stage.DELETIONS: [
-        retained.still_in_effect,
+        retain_option.still_in_effect,
         deletions.outdated_logins,
         deletions.last_sound_data,
     ],
-    Stage.LOGINS: [logins.refused],
+    Stage.LOGINS: [ssh_logins.refused],
 }
 
 

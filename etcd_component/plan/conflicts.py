@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.plan import requests
+from etcd_component.plan import operations
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Request
 from etcd_component.shared.operations import table
@@ -18,7 +18,7 @@ from etcd_component.shared.operations.operations import Operation, Situation, Tr
 def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse each operation that must wait for another one."""
     situation = plan.previous.situation
-    for request in requests.reverted(plan):
+    for request in operations.reverted(plan):
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
@@ -27,7 +27,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
     moves = any(each.operation is Operation.MOVE for each in asked)
-    if moves and not requests.has_reached_version(plan):
+    if moves and not operations.has_reached_version(plan):
         # No member changes its version first while another is down, as one that moves is.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
@@ -36,7 +36,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     else:
         # A join that is under way waits for nothing, but that of a further member does.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
-        yield from _refused(plan, others, requests.further(plan))
+        yield from _refused(plan, others, operations.further(plan))
 
 
 def _refused(

@@ -11,12 +11,12 @@ from typing import NamedTuple
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
-from etcd_component.plan.access_types import AccessPlan, ClientNeed
+from etcd_component.plan.access.types import AccessPlan, ClientNeed
 from etcd_component.plan.observations import Observations
-from etcd_component.plan.pki_types import PkiPlan
+from etcd_component.plan.pki.types import PkiPlan
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.run_context import RunContext
-from etcd_component.plan.settings_types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
+from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind

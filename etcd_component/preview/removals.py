@@ -9,11 +9,11 @@ from types import MappingProxyType
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import left_behind
+from etcd_component.plan.members.removals import by_cluster, successor, undeclared
 from etcd_component.plan.observations import Occupants
-from etcd_component.plan.removals import by_cluster, successor, undeclared
+from etcd_component.plan.restore import fence_warnings
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.preview import retained
+from etcd_component.preview import retain_option
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
@@ -41,7 +41,11 @@ def leaving(
         whole = plan is None
         if kept := [each for each in contacted if (each.retained if whole else each.stays_member)]:
             contacted = [each for each in contacted if each not in kept]
-            yield (retained.of_members(plan, kept) if plan else retained.of_cluster(name, kept))
+            yield (
+                retain_option.of_members(plan, kept)
+                if plan
+                else retain_option.of_cluster(name, kept)
+            )
         returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(
@@ -59,7 +63,7 @@ def leaving(
             unasked = {each.name for each in removed} - handed_back.keys()
             if whole and unasked & {*previous.cluster(name).adoption.from_other_tool}:
                 clauses.append("only members that were handed back keep running with their data")
-            unless = retained.if_deleted_with(each.deleted_with for each in removed)
+            unless = retain_option.if_deleted_with(each.deleted_with for each in removed)
             yield join("; ", [*clauses, *unless])
         if lost := [each for each in instances if each.lost]:
             yield sentence(
@@ -71,7 +75,7 @@ def leaving(
                 ),
             )
         if whole:
-            yield from left_behind.of_destroy(previous.cluster(name))
+            yield from fence_warnings.of_destroy(previous.cluster(name))
 
 
 def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Iterator[str]:

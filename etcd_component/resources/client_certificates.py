@@ -7,7 +7,7 @@ from pulumi_command import local
 
 from etcd_component.model import Client as Model
 from etcd_component.model import resource_names, resource_types
-from etcd_component.plan.pki_types import CertificatePlan
+from etcd_component.plan.pki.types import CertificatePlan
 from etcd_component.resources import ordering
 from etcd_component.resources.pki import Identity, Pki, Revoked
 
@@ -17,7 +17,7 @@ class Client(pulumi.ComponentResource):
 
     etcd revokes by serial number, and a renewed certificate gets another one while the former is
     still valid. So the serial numbers of all generations are kept while the client is declared.
-    When it is removed, `plan.revocations` takes them over.
+    When it is removed, `plan.pki.revocations` takes them over.
     """
 
     revoked: pulumi.Output[list[Revoked]]

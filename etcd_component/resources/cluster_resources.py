@@ -294,7 +294,7 @@ class ClusterResources:
     def _rotate_authorities(
         self, certified: Sequence[pulumi.Resource], rollouts: Mapping[str, remote.Command]
     ) -> None:
-        """Record the step of a CA rotation that this run completes, for `plan.ca_rotation`.
+        """Record the step of a CA rotation that this run completes, for `plan.pki.ca_rotation`.
 
         `certified` are done when all certificates are installed, `rollouts` when every member runs
         with the trusted CAs.

@@ -14,7 +14,7 @@ from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model.errors import ReportedError
-from etcd_component.plan.replacements import RefusedReplacement
+from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.resources import display, sdk
 from etcd_component.resources.args_mapping import PASSPHRASE, as_mapping
 from etcd_component.shared.io.printable import printable_message

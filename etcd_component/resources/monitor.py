@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
-from etcd_component.plan.monitor import plan_monitor
+from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.resources import (
     display,
     inputs,

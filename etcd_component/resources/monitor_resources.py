@@ -9,7 +9,7 @@ import pulumi
 from etcd_component.model import resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.plan.monitor_types import DeclaredMonitor
+from etcd_component.plan.monitor.types import DeclaredMonitor
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
 from etcd_component.resources import (

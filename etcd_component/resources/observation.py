@@ -6,15 +6,15 @@ from dataclasses import replace
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
 from etcd_component.observe import last_sound_data, outdated_logins, running_etcd, uploads
-from etcd_component.observe.absent import with_absent_marked, with_kept_preferences
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_scopes import with_scopes
 from etcd_component.observe.restore_source import locate
 from etcd_component.observe.ssh_banner import silent_ports
+from etcd_component.observe.unreachable import with_absent_marked, with_kept_preferences
 from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
-from etcd_component.preview import dependents
+from etcd_component.preview import dependent_units
 from etcd_component.resources.run import Run
 
 _Warn = Callable[[str], None]
@@ -61,7 +61,7 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
         version = found.cluster.settings.version
         if version != plan.cluster.settings.version and (advice := releases.advice(version)):
             warn(f"{plan.place}: " + advice)
-        for warning in dependents.warnings(found.waiting.items()):
+        for warning in dependent_units.warnings(found.waiting.items()):
             warn(warning)
         clusters.append(found.cluster)
         waiting[plan.cluster.name] = found.waiting

@@ -18,8 +18,8 @@ from etcd_component.model import (
     resource_names,
     resource_types,
 )
-from etcd_component.plan.monitor_types import DeclaredMonitor
-from etcd_component.plan.pki_types import CertificatePlan, GeneratedCa, PkiPlan, Validity
+from etcd_component.plan.monitor.types import DeclaredMonitor
+from etcd_component.plan.pki.types import CertificatePlan, GeneratedCa, PkiPlan, Validity
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry, display, run
 from etcd_component.resources.placeholders import derived, masked

@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
-from etcd_component.plan import adoption
+from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.types import StackPlan
@@ -47,7 +47,7 @@ def context(run: Run, *, whole_stack: bool) -> RunContext:
 
 
 def _completed(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    return adoption.from_record(previous, _with_running_version(previous, cluster))
+    return adopted_cluster.from_record(previous, _with_running_version(previous, cluster))
 
 
 def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:

@@ -9,14 +9,14 @@ from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.drift import DriftObserver
-from etcd_component.plan import scope
 from etcd_component.plan.checks import Stage
-from etcd_component.plan.monitor import plan_monitor
-from etcd_component.plan.monitor_types import MonitorPlan
+from etcd_component.plan.engine import review_scope
+from etcd_component.plan.engine.replace_option import RefusedReplacement
+from etcd_component.plan.monitor.build import plan_monitor
+from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.replacements import RefusedReplacement
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.preview import already_done, dependents, drift_warnings, removals, zones
+from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -72,7 +72,9 @@ class Reporter:
     def summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
         """Show which members leave, and in a preview all that changes."""
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
-        leaving = [*removals.leaving(scope.concerned(plan), plan.clusters, occupants=occupants)]
+        leaving = [
+            *removals.leaving(review_scope.concerned(plan), plan.clusters, occupants=occupants)
+        ]
         if not plan.run.is_preview:
             self.warn(*leaving)
             return
@@ -124,7 +126,7 @@ class Reporter:
             # Members that are still to be adopted differ from the state in everything.
             if not plan or plan.adopting:
                 continue
-            self.warn(*dependents.warnings((row.name, row.facts) for row in report.rows))
+            self.warn(*dependent_units.warnings((row.name, row.facts) for row in report.rows))
             # Members that move were asked at their former addresses.
             if not plan.moving:
                 self._drift_of_members(plan, report)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import pulumi
 
 from etcd_component.model import ROOT, Cluster, resource_names
-from etcd_component.plan.access_types import RootPasswordPlan
+from etcd_component.plan.access.types import RootPasswordPlan
 from etcd_component.resources import generated, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.root_password_guard import checked_passwords

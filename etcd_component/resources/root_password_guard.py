@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from etcd_component.advice.text import render
 from etcd_component.model import Cluster
-from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
+from etcd_component.plan.access.root_password import unannounced_change, unchanged, unknown_former
 from etcd_component.resources import display
 
 

@@ -11,7 +11,7 @@ from dev.lab import Lab
 from dev.nodes import foreign
 from etcd_component.observe import running_etcd
 from etcd_component.observe.adoption import inspected
-from etcd_component.plan.adoption_changes import changes
+from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client

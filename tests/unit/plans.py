@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.inventory import Configuration
 from etcd_component.plan.build import plan_cluster, plan_stack
-from etcd_component.plan.monitor import plan_monitor
+from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.exported import stack_of, state_after

@@ -15,7 +15,8 @@ from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
 from etcd_component.cli.commands import migrate
 from etcd_component.model import EXTERNAL, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.plan import ca_rotation, migration
+from etcd_component.plan.engine import from_0_1
+from etcd_component.plan.pki import ca_rotation
 from etcd_component.render import csr
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -153,7 +154,7 @@ def test_state_of_two_releases_loses_only_a_refused_run_of_the_first():
 
 def test_first_update_removes_nothing(previous, model):
     def refusal(*clusters, monitor=MONITOR):
-        errors = migration.early_removal(stack_plan_of(previous, *clusters, monitor=monitor))
+        errors = from_0_1.early_removal(stack_plan_of(previous, *clusters, monitor=monitor))
         return "".join(error.text.removeprefix("it cannot remove ") for error in errors)
 
     assert refusal(model) == ""
@@ -161,7 +162,7 @@ def test_first_update_removes_nothing(previous, model):
     assert refusal(model, monitor=None) == "the monitor on 10.10.10.20"
     assert refusal(replace(model, instances=model.instances[:2])) == "etcd-3"
     assert refusal(replace(model, settings=replace(model.settings, users=()))) == "user reader"
-    assert not [*migration.early_removal(stack_plan_of(last_update.parse(LATER), monitor=None))]
+    assert not [*from_0_1.early_removal(stack_plan_of(last_update.parse(LATER), monitor=None))]
 
 
 def test_command_saves_first_and_may_be_repeated(monkeypatch, tmp_path):

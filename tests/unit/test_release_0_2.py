@@ -13,7 +13,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.model import resource_types
-from etcd_component.plan.removals import unsafe
+from etcd_component.plan.members.removals import unsafe
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.backups.manifest import Manifest

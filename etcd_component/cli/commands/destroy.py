@@ -17,9 +17,10 @@ from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import dependents, hand_backs, logins, occupants
-from etcd_component.plan import erased_members, migration
-from etcd_component.preview.dependents import warnings
+from etcd_component.observe import dependent_units, hand_backs, installed_instances, logins
+from etcd_component.plan.destroy import erased_members
+from etcd_component.plan.engine import from_0_1
+from etcd_component.preview.dependent_units import warnings
 from etcd_component.preview.removals import leaving, replaced
 from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
@@ -69,7 +70,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
                 stack=stack,
             )
         )
-    if migration.pending(previous):
+    if from_0_1.pending(previous):
         _refuse_during_migration(stack)
     removed = leaving(previous, handed_back=hand_backs.observed(previous))
     terminal.paragraphs(*_erased(previous), *removed, *others, stream=sys.stderr)
@@ -144,8 +145,8 @@ def _say_what_went_away(stack: str, uninstalls: Sequence[Uninstall], since: floa
 
 def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
     """What only the machines know: members that the state lacks, and units that need etcd."""
-    facts = dict(dependents.harmed(previous, reachable))
-    seen = occupants.among(previous, facts)
+    facts = dict(dependent_units.harmed(previous, reachable))
+    seen = installed_instances.among(previous, facts)
     return [*replaced(previous.instances.values(), seen), *warnings(facts.items())]
 
 

@@ -16,11 +16,9 @@ from etcd_component.model import Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe import edit, logins, uploads
 from etcd_component.observe.adoption import inspected
-from etcd_component.plan import (
-    checks,
-    connections,
-)
+from etcd_component.plan import checks
 from etcd_component.plan.build import plan_cluster, plan_stack
+from etcd_component.plan.machines import connections
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags

@@ -38,7 +38,7 @@ def is_left_open(place: str) -> bool:
     """Whether resources get an unknown input as unknown, even if the state has its last value.
 
     That holds for all but those that identify a machine or the cluster. A change of these needs
-    other resources, which a plan cannot leave open; see `plan.outdated_plan`.
+    other resources, which a plan cannot leave open; see `plan.engine.saved_plan`.
     """
     return not _IDENTIFYING.fullmatch(place)
 

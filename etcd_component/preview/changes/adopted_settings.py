@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, ROOT
 from etcd_component.model.words import join_words
-from etcd_component.plan.settings_types import Switch
+from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan
 
 

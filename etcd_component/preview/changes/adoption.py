@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import adoption_changes
+from etcd_component.plan.adoption import setting_changes
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan
 from etcd_component.preview.changes import access, timers
 from etcd_component.preview.changes.phrases import located, sentence
@@ -48,7 +48,7 @@ def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
     names: dict[tuple[str, str], list[str]] = defaultdict(list)
     for instance in cluster.present:
         if found := waiting.get(instance.name):
-            for change in adoption_changes.changes(found, cluster, instance).items():
+            for change in setting_changes.changes(found, cluster, instance).items():
                 names[change].append(instance.name)
     if not names:
         return f"Cluster {cluster.name}: the adoption changes no setting of etcd."

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Authority, Client, Settings
 from etcd_component.model.words import join_words
-from etcd_component.plan.pki_types import (
+from etcd_component.plan.pki.types import (
     CertificatePlan,
     PkiPlan,
     Reissue,

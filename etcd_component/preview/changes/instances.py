@@ -7,8 +7,8 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
-from etcd_component.plan.requests import has_reached_version
-from etcd_component.plan.settings_types import Switch
+from etcd_component.plan.operations import has_reached_version
+from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
 from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence

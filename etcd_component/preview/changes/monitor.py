@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.plan.monitor_types import MonitorAction, MonitorPlan, RemovedMonitor
-from etcd_component.plan.retained import STATE_ONLY, real_removal
-from etcd_component.preview import retained
+from etcd_component.plan.engine.retain_option import STATE_ONLY, real_removal
+from etcd_component.plan.monitor.types import MonitorAction, MonitorPlan, RemovedMonitor
+from etcd_component.preview import retain_option
 
 _ACTIONS = {
     MonitorAction.INSTALL: "A monitor is set up on {address}.",
@@ -34,6 +34,8 @@ def _removal(monitor: RemovedMonitor) -> str:
             removed=STATE_ONLY,
             way=real_removal(),
         )
-    unless = "".join(f"; {clause}" for clause in retained.if_deleted_with([monitor.deleted_with]))
+    unless = "".join(
+        f"; {clause}" for clause in retain_option.if_deleted_with([monitor.deleted_with])
+    )
     action = "deleted" if monitor.deletes_data else "kept"
     return f"The monitor on {monitor.address} is removed; its data is {action}{unless}."

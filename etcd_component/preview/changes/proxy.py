@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.plan.settings_types import ProxyPlan, Switch
+from etcd_component.plan.settings.types import ProxyPlan, Switch
 
 _URL = {
     Switch.ON: "downloads and S3 use a proxy",

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text, join
-from etcd_component.plan import migration
-from etcd_component.plan.monitor_types import MonitorPlan
+from etcd_component.plan.engine import from_0_1
+from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.preview import zones
 from etcd_component.preview.changes import (
@@ -52,7 +52,7 @@ def planned(
         for each in plan.clusters
         if (parts := [*_of_cluster(each, up_to_date)])
     ]
-    if {cluster.name for cluster in clusters} & {*migration.pending(previous)}:
+    if {cluster.name for cluster in clusters} & {*from_0_1.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
     elif updated := instances.outdated_agents(plan):
         is_all = len(updated) == sum(len(cluster.present) for cluster in clusters)

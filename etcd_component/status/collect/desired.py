@@ -12,7 +12,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
-from etcd_component.plan.erased_members import Remains, remains
+from etcd_component.plan.destroy.erased_members import Remains, remains
 from etcd_component.render import desired_state
 from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.operations.operations import Operation, Situation

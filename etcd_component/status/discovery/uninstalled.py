@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import join
 from etcd_component.etcd_api.members import Member
 from etcd_component.model.words import join_words
-from etcd_component.plan.erased_members import Kept, Remains, data_recovery
+from etcd_component.plan.destroy.erased_members import Kept, Remains, data_recovery
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.found import ACCEPTED, Found
 from etcd_component.shared.machine.finding import Finding

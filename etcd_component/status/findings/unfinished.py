@@ -16,7 +16,7 @@ from etcd_component.advice.remedy import (
 )
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
-from etcd_component.plan import erased_members
+from etcd_component.plan.destroy import erased_members
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation

@@ -11,7 +11,7 @@ from etcd_component.cli.commands import destroy, outputs, up
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
-from etcd_component.observe import dependents, logins, uploads
+from etcd_component.observe import dependent_units, logins, uploads
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
@@ -56,7 +56,7 @@ def recording():
 
 @pytest.fixture
 def state(recording, monkeypatch):
-    monkeypatch.setattr(dependents, "facts_of", lambda *_: None)
+    monkeypatch.setattr(dependent_units, "facts_of", lambda *_: None)
     return state_of(recording, FOREIGN)
 
 
@@ -175,7 +175,7 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
     said, facts = [], Facts("", "", "joined", dependents=(patroni(),))
     monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: said.append(capsys.readouterr().err))
     monkeypatch.setattr(logins, "problem", lambda login: "")
-    monkeypatch.setattr(dependents, "facts_of", lambda *_: facts)
+    monkeypatch.setattr(dependent_units, "facts_of", lambda *_: facts)
     run("destroy", "prod", "--yes", "--all", state=state)
     assert said[0].count(str(patroni())) == 1
     assert f"warning: etcd-1, etcd-2, other-1: {patroni()}" in said[0]

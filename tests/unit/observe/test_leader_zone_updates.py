@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.observe import absent
+from etcd_component.observe import unreachable
 from tests.unit.exported import state_after
 from tests.unit.plans import plan_of
 from tests.unit.recording import recorded
@@ -21,8 +21,8 @@ from tests.unit.zoned import zoned
     ],
 )
 def test_a_machine_that_is_down_keeps_its_preference(monkeypatch, before, after, down, kept):
-    monkeypatch.setattr(absent, "_is_up", lambda instance: instance.seq not in down)
+    monkeypatch.setattr(unreachable, "_is_up", lambda instance: instance.seq not in down)
     previous = state_after(recorded(zoned("abc", before)))
     plan = plan_of(previous, zoned("abc", after))
-    marked = absent.with_kept_preferences(plan, plan.cluster)
+    marked = unreachable.with_kept_preferences(plan, plan.cluster)
     assert [each.seq for each in marked.instances if each.keeps_preference] == kept

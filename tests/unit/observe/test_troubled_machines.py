@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.observe import absent
+from etcd_component.observe import unreachable
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.state.last_update import parse
 from tests.unit.client_certificates import declared, up
@@ -26,8 +26,8 @@ from tests.unit.recording import cluster
 )
 def test_only_the_removal_of_a_client_goes_on_without_it(monkeypatch, edited, down, left_out):
     previous = parse(up(declared(3)))
-    monkeypatch.setattr(absent, "_is_up", lambda instance: instance.name != down)
-    assert marked(absent.with_absent_marked(plan_of(previous, edited))[0]) == left_out
+    monkeypatch.setattr(unreachable, "_is_up", lambda instance: instance.name != down)
+    assert marked(unreachable.with_absent_marked(plan_of(previous, edited))[0]) == left_out
 
 
 @pytest.mark.parametrize(("stopped", "left_out"), [((2,), ["etcd-2"]), ((2, 3), [])])
@@ -37,7 +37,7 @@ def test_a_higher_quota_does_not_wait_for_a_disk(monkeypatch, stopped, left_out)
         return SimpleNamespace(missing_disk=Missing("/data") if lacks_it else None)
 
     previous = parse(up(cluster(5, quota_bytes=LOW)))
-    monkeypatch.setattr(absent, "_is_up", lambda _: True)
-    monkeypatch.setattr(absent, "_members", lambda *_: members(*stopped))
-    monkeypatch.setattr(absent.nodes, "inspect", inspect)
-    assert marked(absent.with_absent_marked(plan_of(previous, RAISED))[0]) == left_out
+    monkeypatch.setattr(unreachable, "_is_up", lambda _: True)
+    monkeypatch.setattr(unreachable, "_members", lambda *_: members(*stopped))
+    monkeypatch.setattr(unreachable.nodes, "inspect", inspect)
+    assert marked(unreachable.with_absent_marked(plan_of(previous, RAISED))[0]) == left_out

@@ -10,7 +10,7 @@ from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import uploads
-from etcd_component.plan import connections
+from etcd_component.plan.machines import connections
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.resources import observation, run, sdk
 from etcd_component.resources.run import Run

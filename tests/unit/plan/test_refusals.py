@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.checks import Stage
-from etcd_component.plan.learners import no_room_to_join
+from etcd_component.plan.members.learners import no_room_to_join
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate

@@ -8,7 +8,7 @@ import pytest
 from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeArgs
 from etcd_component.cli.commands import destroy
 from etcd_component.observe import adoption as inspecting
-from etcd_component.plan.adoption import from_inspection
+from etcd_component.plan.adoption.adopted_cluster import from_inspection
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.adoption.found import Access, Installed
 from etcd_component.shared.backups.backup_names import stack_of

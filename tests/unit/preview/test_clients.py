@@ -159,7 +159,7 @@ def test_an_edit_has_its_rows(edit):
 def test_every_row_is_in_the_table_and_has_an_edit():
     rows = {each for each in vars(table).values() if isinstance(each, table.Need)}
     assert rows == {*table.TABLE}
-    # These take several updates: see tests/unit/plan/test_revocations.py.
+    # These take several updates: see tests/unit/plan/pki/test_revocations.py.
     rows -= {table.RETURNING_LOGIN, table.UNKNOWN_CERTIFICATES}
     assert rows == {need for _, _, *needs in EDITS for need in needs}
 

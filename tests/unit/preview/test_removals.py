@@ -11,7 +11,7 @@ import pytest
 
 from etcd_component.cli.main import main
 from etcd_component.model import Cluster, resource_types
-from etcd_component.plan.removals import unsafe
+from etcd_component.plan.members.removals import unsafe
 from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord

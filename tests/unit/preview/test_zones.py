@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.plan.zones import weak_layout
+from etcd_component.plan.settings.zones import weak_layout
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.checking import in_run

@@ -6,7 +6,7 @@ import pytest
 
 from dev.authority import Authority, unlocked
 from etcd_component.model.resource_types import CERTIFICATE
-from etcd_component.plan import adopted_settings, adoption
+from etcd_component.plan.adoption import adopted_cluster, adopted_settings
 from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
 from tests.unit.adopted_states import (
@@ -38,14 +38,14 @@ def preview(previous, **settings):
     return planned(
         stack_plan_of(
             previous,
-            adoption.from_record(record_of(previous), cluster(2, **settings)),
+            adopted_cluster.from_record(record_of(previous), cluster(2, **settings)),
             now=NOW.timestamp(),
         )
     ).text
 
 
 def warnings(previous, days=0, **settings):
-    model = adoption.from_record(record_of(previous), cluster(2, **settings))
+    model = adopted_cluster.from_record(record_of(previous), cluster(2, **settings))
     plan = plan_of(previous, model, (NOW + timedelta(days=days)).timestamp())
     checks = adopted_settings.authentication_is_off, adopted_settings.expiring_certificates
     return " ".join(str(each) for check in checks for each in check(plan))

@@ -8,7 +8,7 @@ import pytest
 from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor, Restore
-from etcd_component.plan import left_behind
+from etcd_component.plan.restore import fence_warnings
 from etcd_component.preview import removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate, parse
@@ -52,7 +52,7 @@ def tidied(restored):
 
 
 def said(previous, model):
-    return " ".join(map(str, left_behind.weakened_fence(plan_of(previous, model))))
+    return " ".join(map(str, fence_warnings.weakened_fence(plan_of(previous, model))))
 
 
 def test_members_that_never_saw_the_lost_machines_learn_of_them(tidied):

@@ -6,7 +6,8 @@ import pulumi
 import pytest
 
 from etcd_component.model import Backup, Restore
-from etcd_component.plan import absent, replacements
+from etcd_component.plan.engine import replace_option
+from etcd_component.plan.machines import unreachable
 from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.checking import in_run
@@ -70,7 +71,7 @@ def test_further_voters_keep_a_backup_before_an_upgrade_but_not_before_a_repair(
 def test_further_voters_of_release_0_5_connect_only_for_an_edit_and_if_they_are_there():
     before = state_after(created(), without=lambda each: each.name in FURTHER)
     assert FURTHER.isdisjoint(recorded(MODEL, before=before).node_commands)
-    update = recorded(absent.without(UPGRADED, UPGRADED.instances[2:]), before=before)
+    update = recorded(unreachable.without(UPGRADED, UPGRADED.instances[2:]), before=before)
     assert FURTHER & update.node_commands.keys() == {"etcd-2-backup-first"}
 
 
@@ -93,7 +94,7 @@ def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
 
 
 def test_deferred_backup_may_be_replaced():
-    assert not replacements.unsafe(in_run(stack_plan_of(state()), replaced=[f"**::{BACKUP}"]))
+    assert not replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[f"**::{BACKUP}"]))
 
 
 def test_cluster_that_may_have_members_is_not_new():

@@ -6,8 +6,8 @@ import pytest
 
 from etcd_component.model import Instance, Restore, User
 from etcd_component.observe import logins
-from etcd_component.plan import removals
 from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.members import removals
 from etcd_component.preview.removals import leaving
 from etcd_component.resources import observation
 from etcd_component.shared.operations.operations import Operation

@@ -13,7 +13,8 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
 from etcd_component.model import User
-from etcd_component.plan import conflicts, migration
+from etcd_component.plan import conflicts
+from etcd_component.plan.engine import from_0_1
 from etcd_component.preview import gates
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations import table_rows
@@ -120,7 +121,7 @@ def edit_with_an_expired_ca(cell, _):
 def remove_in_the_first_update(cell, fixture):
     edit = {Op.SHRINK: shrink, Op.REMOVE_ACCESS: setting(users=())}.get(cell.asked)
     clusters = [edit(fixture("model"))] if edit else []
-    return migration.early_removal(stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR))
+    return from_0_1.early_removal(stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR))
 
 
 @SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)

@@ -24,7 +24,7 @@ from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode
 from etcd_component.model.words import join_words
-from etcd_component.plan import backup_first
+from etcd_component.plan.settings import backup_first
 from etcd_component.remote_agent import agent_file, transcript
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import Backup, listing

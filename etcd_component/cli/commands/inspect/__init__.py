@@ -18,8 +18,8 @@ from etcd_component.cli.commands.inspect.new_cluster_proposal import (
 from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
 from etcd_component.model.errors import InvalidInventory, ReportedError
-from etcd_component.plan.adoption_wanted import wanted
-from etcd_component.preview import dependents
+from etcd_component.plan.adoption.wanted_member import wanted
+from etcd_component.preview import dependent_units
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.contents import Query
@@ -72,7 +72,7 @@ def run(
     else:
         terminal.say("\nNothing stands in the way of an adoption.")
     members = ((answer.node.address, found) for answer in answers for found in answer.running)
-    for warning in dependents.warnings(members):
+    for warning in dependent_units.warnings(members):
         terminal.say(f"warning: {warning}.")
     if proposals:
         ours = sorted({found.installed.cluster for found in running if found.installed})

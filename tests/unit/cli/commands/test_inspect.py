@@ -13,7 +13,7 @@ import yaml
 from etcd_component.cli.commands import inspect
 from etcd_component.cli.main import main
 from etcd_component.model.login import Login
-from etcd_component.plan.adoption_changes import changes
+from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.render import backup
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed

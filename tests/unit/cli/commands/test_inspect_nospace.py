@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import api
-from etcd_component.plan.adoption_wanted import wanted
+from etcd_component.plan.adoption.wanted_member import wanted
 from etcd_component.preview.changes.adoption import former_stack
 from etcd_component.shared.adoption.adoption import mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Access, Installed, Request

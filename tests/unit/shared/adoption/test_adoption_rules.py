@@ -8,7 +8,7 @@ import pytest
 
 from dev.authority import unlocked
 from etcd_component.etcd_api.members import Member
-from etcd_component.plan.adoption_wanted import wanted
+from etcd_component.plan.adoption.wanted_member import wanted
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.adoption.adoption import choose, mismatches, obstacles

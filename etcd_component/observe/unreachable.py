@@ -1,0 +1,91 @@
+"""Finds the machines that are down, so that an update can go on without them."""
+
+import contextlib
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.plan import operations
+from etcd_component.plan.machines import unreachable
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.protocol.space import decode_member
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
+
+_LOOK_SECONDS = 60
+_NO_PASSWORD = b'{"name": "root"}\n'
+"""The command `space` does not log in."""
+
+
+def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
+    """Mark the instances that the update leaves out.
+
+    If the others must restart without them, also return all members as one of the others sees them.
+    """
+    previous, cluster = plan.previous, plan.cluster
+    if operations.only_removes_clients(plan):
+        reached = _those(_is_up, cluster.present)
+        down = [each for each in cluster.present if each not in reached]
+        # The first voter deletes the users. If it seems down, the fault may be in `ssh` here.
+        return (unreachable.without(cluster, down) if cluster.voters[0] in reached else cluster), ()
+    asked = unreachable.to_ask(plan)
+    reached = _those(_is_up, asked)
+    usable = _those(_has_its_disks, reached)
+    if usable == asked:
+        return cluster, ()
+    members = _members(previous.owner, usable)
+    silent = [each.name for each in asked if each not in usable]
+    marked = unreachable.left_out(plan, silent, members) if members else cluster
+    if marked is cluster:
+        return cluster, ()
+    if reached == asked and unreachable.restart_ruling(cluster, members).is_refused:
+        return cluster, ()  # The node refuses by itself, and names the mount.
+    return marked, members
+
+
+def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
+    """Mark the members that cannot learn of other preferred leaders, after `with_absent_marked`."""
+    joined = {each.name for each in plan.staying}
+    members = [each for each in cluster.present if each.name in joined and not each.is_absent]
+    outdated = [each for each in members if each.name in plan.zones.outdated_nodes]
+    # If none answers, the fault may be in `ssh` here, which the provider does not use.
+    if not outdated or not any(answers := for_each(_is_up, members)):
+        return cluster
+    down = [each for each, is_up in zip(members, answers, strict=True) if not is_up]
+    marked = (
+        replace(each, keeps_preference=each in down and each in outdated)
+        for each in cluster.instances
+    )
+    return replace(cluster, instances=tuple(marked))
+
+
+def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) -> list[Instance]:
+    answers = for_each(passes, instances)
+    return [each for each, answer in zip(instances, answers, strict=True) if answer]
+
+
+def _has_its_disks(instance: Instance) -> bool:
+    """True if unknown. Without a disk, a node refuses a new configuration."""
+    facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
+    return isinstance(facts, str) or not facts.missing_disk
+
+
+def _is_up(instance: Instance) -> bool:
+    """Whether a step could run on its machine."""
+    try:
+        return not nodes.login_failure(instance.node.login)
+    except InspectionError:
+        return False
+
+
+def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
+    """All members, as the first of these instances that runs sees them; none if none does."""
+    for instance in instances:
+        words = ["space", "--cluster", instance.cluster, "--name", instance.name, "--owner", owner]
+        with contextlib.suppress(InspectionError):
+            output = nodes.run_agent(instance.node.login, words, _LOOK_SECONDS, _NO_PASSWORD)
+            return [decode_member(each) for each in document_in(output, "space")["space"]]
+    return []

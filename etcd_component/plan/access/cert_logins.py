@@ -1,0 +1,164 @@
+"""This module decides when a cluster can allow logins by certificate.
+
+etcd then takes the common name of every trusted certificate for a login. An ordinary CA has named
+all its certificates, former generations included. So no member may ever have that setting and such
+a CA at once, wherever an update is interrupted.
+"""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
+from etcd_component.model import EXTERNAL, Authority, Cluster
+from etcd_component.model.settings import PREPARE
+from etcd_component.plan.access.types import CertLoginsPlan
+from etcd_component.plan.pki import ca_renewal
+from etcd_component.plan.pki.types import TrustPlan
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
+from etcd_component.state.records.cluster import ClusterRecord
+
+_PAGE: Final = "`etcd-cluster help certificate-logins`"
+_RISK: Final = "every certificate with a name would log in without a password"
+
+
+def planned(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> CertLoginsPlan:
+    """Compare the setting with that of the members, and the clients with the recorded users."""
+    is_wanted = cluster.settings.allows_cert_logins
+    is_applied = any(each.allows_cert_logins for each in previous.installed)
+    users = {*previous.declared.get("users", ())}
+    clients = (each for each in cluster.settings.clients if each.login == "certificate")
+    gone = sorted(users - {user.name for user in cluster.all_users})
+    return CertLoginsPlan(
+        turns_on=is_wanted and not is_applied,
+        turns_off=is_applied and not is_wanted,
+        unfit_cas=trust.ordinary if is_applied else (),
+        beginning=tuple(each.name for each in clients if each.user.name not in users),
+        ending=tuple(declared_name(name) for name in gone if name.endswith(CERT_SUFFIX)),
+    )
+
+
+def ordinary_ca(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an update in which a member could take an ordinary certificate for a login."""
+    settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
+    runs = bool(plan.previous.members or settings.adopt)
+    if plan.access.cert_logins.turns_on and runs:
+        if ordinary or not all(map(are_for_logins, _installed(plan))):
+            yield _not_yet(plan)
+    elif ordinary and settings.allows_cert_logins:
+        yield _unfit(plan, ordinary[0])
+
+
+def shared_ca(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a CA with which another cluster of the configuration issues logins."""
+    for plan in stack.clusters:
+        yield from _shared_with(plan, stack.configuration.clusters)
+
+
+def ca_of_other_calls(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a CA with which a cluster issues logins that the program has loaded separately."""
+    for plan in stack.clusters:
+        yield from _shared_with(plan, stack.run.declared)
+
+
+def _shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Problem]:
+    settings = plan.cluster.settings
+    if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
+        return
+    for other in clusters:
+        theirs = other.settings
+        issues = (
+            other.name != plan.cluster.name
+            and theirs.allows_cert_logins
+            and theirs.issuer == EXTERNAL
+        )
+        if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
+            yield Problem(
+                plan.place,
+                f"cluster {other.name} has the same CA, so its clients could log in here",
+                by_hand(Action.OTHER, Text("give each cluster its own {etcd_ca_cert}, or none")),
+            )
+
+
+def only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
+    """Name the next step while the setting is `prepare`, which by itself changes nothing."""
+    if plan.cluster.settings.cert_logins == PREPARE:
+        step = by_hand(Action.OTHER, _next_step(plan))
+        remedy = Remedy("After this update, {step} (see {page})", step=step, page=_PAGE)
+        text = "no client can log in by certificate yet"
+        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
+
+
+def _next_step(plan: ClusterPlan) -> str:
+    settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
+    new = [each for each in settings.authorities if each not in ordinary]
+    if not ordinary:
+        return Text("you can set {etcd_cert_logins:true}")
+    if not new:
+        return Text("add a new CA to {etcd_ca_trusted}")
+    if settings.signer in ordinary:
+        return Text("give all clients their files, and set {etcd_ca_signing:{ca}}", ca=new[0])
+    return Text(
+        "give all clients their files, and remove {ca} from {etcd_ca_trusted}", ca=ordinary[0]
+    )
+
+
+def _installed(plan: ClusterPlan) -> set[str]:
+    """Return the PEM of the CAs that a member may have on its disk before the update."""
+    previous = plan.previous
+    on_nodes = {previous.of(each.name).pki.get("ca.crt", "") for each in plan.present}
+    return {*on_nodes, previous.pki.bundle, *previous.pki.signers} - {""}
+
+
+def _not_yet(plan: ClusterPlan) -> Problem:
+    problem = Text(
+        "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
+        " {risk}, and any Patroni would be cut off",
+        risk=_RISK,
+    )
+    signers = plan.previous.pki.signers
+    if all(map(are_for_logins, signers)) and not plan.pki.trust.ordinary:
+        step = Remedy("run {up} to remove that CA", up=UP)
+    else:
+        step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")
+    fix = Remedy(
+        "set {cert_logins}, leave out the clients that log in by certificate, and {step};"
+        " then repeat this edit",
+        cert_logins=Edit("etcd_cert_logins", "prepare"),
+        step=step,
+    )
+    return Problem(plan.place, problem, fix)
+
+
+def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
+    if authority == EXTERNAL:
+        return Problem(
+            plan.place,
+            Text(
+                "{etcd_cert_logins} cannot be true with the CA of {etcd_ca_cert}: {risk}, and one"
+                " that is named root would be root",
+                risk=_RISK,
+            ),
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
+                    ' "OU={unit}" in its subject (see {page})',
+                    unit=LOGIN_UNIT,
+                    page=_PAGE,
+                ),
+            ),
+        )
+    unused = max(each for each in plan.cluster.settings.authorities if isinstance(each, int)) + 1
+    return Problem(
+        plan.place,
+        Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
+        Remedy(
+            "put {unused} in its place in {ca_trusted}, which generates another",
+            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+            unused=unused,
+        ),
+    )

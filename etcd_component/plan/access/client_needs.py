@@ -1,0 +1,148 @@
+"""This module finds the rows of `advice.clients` that apply to an update."""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.advice import clients as table
+from etcd_component.etcd_api.auth import declared_name
+from etcd_component.etcd_api.versions import lists_members_without_login
+from etcd_component.model import backup, defrag
+from etcd_component.plan.access.types import ClientNeed
+from etcd_component.plan.types import ClusterPlan, Mode
+
+_KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
+"""An undeclared client may be any of these. Kubernetes can log in only if it is declared."""
+_EVEN_WITHOUT_CLIENTS = (table.ROOT_PASSWORD, table.UNKNOWN_CERTIFICATES, table.LOST_ACCESS)
+_Found = tuple[table.Need, Sequence[str]]
+"""A row concerns these users, or all if there is none."""
+
+
+def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
+    """Derive from the rest of the plan what the update asks of which clients."""
+    settings = plan.cluster.settings
+    declared: dict[str, str] = {each.name: each.kind for each in settings.clients}
+    # These are signs of programs whose kind the inventory does not name.
+    has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
+    found = [*_needs(plan), *_of_cert_logins(plan)]
+    if plan.access.restricts_roles or any(need in table.TAKE_ACCESS_AWAY for need, _ in found):
+        found.append((table.LOST_ACCESS, ()))
+    for need, logins in found:
+        if not (need.interrupts or need in _EVEN_WITHOUT_CLIENTS or declared or has_others):
+            continue
+        users = tuple(map(declared_name, logins))
+        clients = tuple(name for name in users or declared if name in declared)
+        # Without any declared client, Patroni may well log in as root.
+        knows_all = clients == users if users else bool(declared) and not has_others
+        kinds = frozenset(declared[name] for name in clients)
+        yield ClientNeed(need, users, clients, kinds if knows_all else kinds | _KINDS)
+
+
+def _needs(plan: ClusterPlan) -> Iterator[_Found]:
+    settings = plan.cluster.settings
+    before = [declared_name(name) for name in plan.previous.declared.get("users", ())]
+    if new := [client.name for client in settings.clients if client.name not in before]:
+        yield table.NEW_CLIENT, new
+    if plan.restore:
+        yield table.RESTORE, ()
+    if plan.mode is Mode.CREATE:
+        return
+    if adopting := plan.adopting:
+        if adopting.auth and not lists_members_without_login(settings.version):
+            was_lenient = lists_members_without_login(adopting.upgraded_from)
+            yield table.STRICTER_LOGINS if was_lenient else table.ADOPTION, ()
+        elif settings.requires_login and not adopting.auth:
+            yield table.AUTHENTICATION, ()
+    else:
+        yield from ((need, ()) for need in _of_members(plan))
+        yield from _of_certificates(plan)
+        yield from _of_revocations(plan)
+        yield from _of_users(plan, before)
+    if settings.unmanaged_access == "remove" and plan.access.switches_pruning:
+        yield table.PRUNING, ()
+
+
+def _of_members(plan: ClusterPlan) -> Iterator[table.Need]:
+    previous, cluster, settings = plan.previous, plan.cluster, plan.cluster.settings
+    if plan.access.turns_on_auth:
+        yield table.AUTHENTICATION
+    elif settings.requires_login and not lists_members_without_login(settings.version):
+        running = filter(None, (previous.version_of(each) for each in cluster.present))
+        if any(map(lists_members_without_login, running)):
+            yield table.STRICTER_LOGINS
+    voters = (each for each in map(previous.of, previous.members) if not each.is_learner)
+    former = {each.client_url for each in voters if not each.is_removed_as_lost} - {""}
+    # A destroy that is taken back has deleted the records of members that still serve.
+    if former and not plan.unfinished_destroy and former != {*cluster.client_urls}:
+        yield table.SOME_ENDPOINTS if former & {*cluster.client_urls} else table.ALL_ENDPOINTS
+    if plan.settings.changes_token_kind or plan.pki.token_key.is_replaced:
+        yield table.TOKENS
+    if plan.settings.narrows_tls:
+        yield table.NARROWER_TLS
+
+
+def _of_certificates(plan: ClusterPlan) -> Iterator[_Found]:
+    if plan.pki.replaces_expired_ca:
+        yield table.EXPIRED_CA, ()
+        return
+    trust = plan.pki.trust
+    if trust.added or trust.renewed:
+        yield table.NEW_CA, ()
+    if trust.removed:
+        yield table.REMOVED_CA, ()
+    if trust.changes_signer:
+        yield table.NEW_SIGNER, ()
+    elif reissued := _reissued_clients(plan):
+        yield table.CERTIFICATES, reissued
+    if any(
+        plan.previous.cert_names(each.name) - {*each.dns_names, *each.ip_addresses}
+        for each in plan.cluster.present
+    ):
+        yield table.REMOVED_NAMES, ()
+
+
+def _reissued_clients(plan: ClusterPlan) -> list[str]:
+    """Return the clients that get a new certificate, while the former one keeps working."""
+    cut_off = {*plan.pki.revocations.locked_out, *_switching(plan)}
+    clients = plan.pki.certificates.clients
+    return [name for name, each in clients.items() if each.reissue and name not in cut_off]
+
+
+def _switching(plan: ClusterPlan) -> list[str]:
+    return [client.name for client in plan.access.switching_clients]
+
+
+def _of_revocations(plan: ClusterPlan) -> Iterator[_Found]:
+    revocations = plan.pki.revocations
+    if with_same_login := [name for name in revocations.locked_out if name not in _switching(plan)]:
+        yield table.LOCKOUT, with_same_login
+    if revocations.ending:
+        yield table.ENDED_CERTIFICATES, revocations.ending
+    if any(label.partition(":")[0] not in revocations.locked_out for label in revocations.added):
+        yield table.REVOCATION, ()
+
+
+def _of_users(plan: ClusterPlan, before: Sequence[str]) -> Iterator[_Found]:
+    access, timers = plan.access, {backup.USER, defrag.USER}
+    if users := [name for name in access.password_changes if name not in timers]:
+        yield table.PASSWORD, users
+    if switching := _switching(plan):
+        yield table.OTHER_LOGIN, switching
+    if access.root.changes:
+        yield table.ROOT_PASSWORD, ()
+    if access.restricted_users:
+        yield table.LOST_PERMISSIONS, access.restricted_users
+    staying = {declared_name(user.name) for user in plan.cluster.all_users} | timers
+    if removed := [name for name in before if name not in staying]:
+        yield table.REMOVED_USER, removed
+
+
+def _of_cert_logins(plan: ClusterPlan) -> Iterator[_Found]:
+    """Find the ways in which a former certificate may log in despite the revocation list."""
+    logins, revocations = plan.access.cert_logins, plan.pki.revocations
+    ended_before = plan.previous.pki.revocations.ended
+    if returning := [name for name in logins.beginning if name in ended_before]:
+        yield table.RETURNING_LOGIN, returning
+    clients = {each.name for each in plan.cluster.settings.clients if each.login == "certificate"}
+    revoked = {label.partition(":")[0] for label in revocations.added} & clients
+    concerned = {*logins.beginning, *revoked, *logins.ending}
+    if concerned and revocations.may_miss_certificates:
+        yield table.UNKNOWN_CERTIFICATES, sorted(concerned)

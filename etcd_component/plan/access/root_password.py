@@ -1,0 +1,106 @@
+"""This module decides whether root's password changes, and refuses a change that cannot work."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.model import Cluster
+from etcd_component.plan.access.types import RootPasswordPlan
+from etcd_component.plan.adoption import adopted_cluster
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
+    """Compare the declared generation and password with those in the state."""
+    given, number = cluster.settings.root_password, cluster.settings.root_password_generation
+    passwords = previous.access.root_passwords
+    # An interrupted update may have recorded the new password, and not set it.
+    is_unset = number not in passwords or Operation.PASSWORD_ROTATION in previous.under_way
+    is_repeated = given == passwords.get(number - 1, "")
+    is_edited = bool(given) and recorded(previous, cluster) not in {"", given}
+    return RootPasswordPlan(
+        changes=number > 1 and is_unset and not is_repeated,
+        is_first=not previous.owner,
+        is_recorded=number in passwords,
+        is_corrected=is_edited and adopted_cluster.is_undecided(previous, cluster),
+        releases_next=number + 1 in previous.access.protected_generations,
+    )
+
+
+def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an update that would not know root's current password."""
+    previous, cluster = plan.previous, plan.cluster
+    if adopted_cluster.is_undecided(previous, cluster):
+        return  # No node has used what a refused update has recorded.
+    number = cluster.settings.root_password_generation
+    if previous.is_formed and max(number - 1, 1) not in previous.access.root_passwords:
+        yield unknown_former(cluster)
+    current = recorded(previous, cluster)
+    if current and (problem := unannounced_change(cluster, current)):
+        yield problem
+
+
+def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
+    """Return the state's password of the declared generation. It is empty if unknown."""
+    return previous.access.root_passwords.get(cluster.settings.root_password_generation, "")
+
+
+def unknown_former(cluster: Cluster) -> Problem:
+    """The error where root never had the password of the generation before."""
+    number = cluster.settings.root_password_generation
+    return Problem(
+        f"cluster {cluster.name}",
+        f"root never had a password of generation {number - 1}, so no login could set that of"
+        f" generation {number}",
+        by_hand(
+            Action.OTHER,
+            Text(
+                "set {etcd_root_password_generation} to its value in the last successful `pulumi"
+                " up`, run `pulumi up`, and raise it by one"
+            ),
+        ),
+    )
+
+
+def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
+    """The warning where a generation has the password of the one before.
+
+    One that `is_recorded` keeps its password, so only the next generation can have another.
+    """
+    number = cluster.settings.root_password_generation
+    fix = Text("change {etcd_root_password}, or delete it to have one generated")
+    if is_recorded:
+        fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
+    return Problem(
+        f"cluster {cluster.name}",
+        Text(
+            "{etcd_root_password_generation} {number} has the same password as {former}, so root's"
+            " password stays as it is",
+            number=number,
+            former=number - 1,
+        ),
+        by_hand(Action.OTHER, fix),
+        is_warning=True,
+    )
+
+
+def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
+    """The error where the configured password is not `current`, that of its generation."""
+    settings, number = cluster.settings, cluster.settings.root_password_generation
+    if settings.root_password not in (None, current):
+        return Problem(
+            f"cluster {cluster.name}",
+            Text("{etcd_root_password} changed without a new generation"),
+            by_hand(
+                Action.OTHER,
+                Text(
+                    "raise {etcd_root_password_generation} to {number} in the same edit: the"
+                    " password before is needed to log in, and is kept under its generation",
+                    number=number + 1,
+                ),
+            ),
+        )
+    return None

@@ -1,0 +1,132 @@
+"""This module decides which users, roles and passwords an update changes."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
+from etcd_component.model import ROOT, Client, Cluster, Permission
+from etcd_component.plan.access.types import (
+    AccessEntry,
+    AccessPlan,
+    CertLoginsPlan,
+    RootPasswordPlan,
+)
+from etcd_component.render import desired_state
+from etcd_component.state.records.cluster import ClusterRecord
+
+_Document = Mapping[str, Any]
+"""`desired_state.cluster_document` makes it."""
+
+
+def planned(
+    previous: ClusterRecord, cluster: Cluster, root: RootPasswordPlan, logins: CertLoginsPlan
+) -> AccessPlan:
+    """Compare the declared users, roles and clients with those of the last update."""
+    before, after = previous.declared, desired_state.cluster_document(cluster)
+    old, new, clients = _entries(before), _entries(after), after["clients"]
+    generated, given = _newly_generated(previous, cluster), previous.access.given_passwords
+    configured = {user.name: user.password for user in cluster.all_users if user.password}
+    edited = [
+        name for name, password in configured.items() if given.get(name) not in {None, password}
+    ]
+    switches_pruning = previous.access.prunes != (cluster.settings.unmanaged_access == "remove")
+    differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
+    return AccessPlan(
+        root=root,
+        cert_logins=logins,
+        turns_on_auth=cluster.settings.requires_login and previous.adoption.is_auth_off,
+        created=_grouped((each for each in new if each not in old), clients),
+        changed=_grouped((each for each in new if each in old and old[each] != new[each]), clients),
+        removed=_grouped((each for each in old if each not in new), _clients(before)),
+        dropped=tuple(_dropped(before, after)),
+        switching_clients=tuple(_switching_clients(before, cluster)),
+        password_changes=(*generated, *edited),
+        has_uncompared_passwords=any(given.get(name) is None for name in configured),
+        restricted_users=tuple(_restricted_users(before, after)),
+        restricts_roles=any(
+            _loses(_permissions(before, [role]), _permissions(after, [role]))
+            for role in before.get("roles", ())
+        ),
+        switches_pruning=switches_pruning,
+        has_changes=differs or switches_pruning or root.changes or bool(generated),
+    )
+
+
+def _entries(document: _Document) -> dict[AccessEntry, Any]:
+    """Return the roles of each user, and the permissions of each role."""
+    users, roles = document.get("users", {}), document.get("roles", {})
+    return {
+        **{AccessEntry("user", declared_name(name)): each for name, each in users.items()},
+        **{AccessEntry("role", name): each for name, each in roles.items()},
+    }
+
+
+def _clients(document: _Document) -> set[str]:
+    """Return the listed clients, and the names that are both a user and its only role."""
+    entries, roles = _entries(document), document.get("roles", ())
+    alike = {name for name in roles if entries.get(AccessEntry("user", name)) == [name]}
+    return alike.union(document.get("clients", ()))
+
+
+def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[AccessEntry, ...]:
+    """Replace the user and the role of each client with that client, and sort by kind."""
+    merged = (
+        AccessEntry("client", each.name) if each.name in clients else each for each in entries
+    )
+    return tuple(sorted(dict.fromkeys(merged), key=lambda each: each.kind))
+
+
+def _dropped(before: _Document, after: _Document) -> Iterator[AccessEntry]:
+    for kind in ("user", "role"):
+        for name in before.get(f"{kind}s", ()):
+            if name not in after[f"{kind}s"]:
+                yield AccessEntry(kind, name)
+
+
+def _switching_clients(before: _Document, cluster: Cluster) -> Iterator[Client]:
+    users = {*before.get("users", ())}
+    for client in cluster.settings.clients:
+        if users & ({client.name, client.name + CERT_SUFFIX} - {client.user.name}):
+            yield client
+
+
+def _newly_generated(previous: ClusterRecord, cluster: Cluster) -> list[str]:
+    """Return the existing users for which the update generates a password."""
+    return [
+        user.name
+        for user in cluster.all_users
+        if user.has_password
+        and user.password is None
+        and user.name in previous.declared.get("users", ())
+        and (user.name, user.password_generation) not in previous.access.generated
+    ]
+
+
+def _restricted_users(before: _Document, after: _Document) -> Iterator[str]:
+    for user, former in before.get("users", {}).items():
+        roles = after["users"].get(user)
+        if roles is not None and _loses(_permissions(before, former), _permissions(after, roles)):
+            yield user
+
+
+def _loses(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
+    new = [*after]
+    return not all(any(_includes(each, former) for each in new) for former in {*before} - {*new})
+
+
+def _permissions(document: _Document, names: Iterable[str]) -> Iterator[Permission]:
+    """Yield the permissions of these roles, with reading and writing apart."""
+    roles = {**document.get("roles", {}), ROOT: [["readwrite", "prefix", ""]]}
+    for role in names:
+        for access, *keys in roles.get(role, ()):
+            for each in ("read", "write"):
+                if each in access:
+                    yield Permission(each, *keys)
+
+
+def _includes(outer: Permission, inner: Permission) -> bool:
+    (first, end), (inner_first, inner_end) = outer.span, inner.span
+    # A single key has no end.
+    end, inner_end = end or first + b"\0", inner_end or inner_first + b"\0"
+    ends_later = end == NO_END or NO_END != inner_end <= end
+    return outer.access == inner.access and first <= inner_first and ends_later

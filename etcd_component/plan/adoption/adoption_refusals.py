@@ -1,0 +1,102 @@
+"""Edits that an adoption rules out before it and afterwards; `conflicts` has the rest. Pure."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.model import releases
+from etcd_component.model.adoption import Adoption
+from etcd_component.model.words import join_words
+from etcd_component.plan.adoption import adopted_cluster
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
+
+
+def ruled_out(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse what the state rules out, without a look at the nodes."""
+    previous = plan.previous
+    recorded = previous.adoption.found
+    if recorded and previous.adoption.is_finished:
+        yield from _finished(plan, recorded)
+        return
+    if plan.cluster.settings.adopt and not recorded:
+        yield from _own_cluster(plan)
+    if adopted_cluster.is_undecided(previous, plan.cluster):
+        yield from _lost(plan)
+
+
+def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
+    """The stack has created the cluster, or has begun to."""
+    if plan.previous.members or plan.unfinished_destroy:
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
+            ),
+            Remedy(
+                "delete {edit}; to adopt another cluster, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
+        )
+    elif claimed := [
+        each.name for each in plan.cluster.present if plan.previous.of(each.name).claim
+    ]:
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_adopt} is set, but an earlier update has installed {claimed} for a new"
+                " cluster",
+                claimed=join_words(claimed),
+            ),
+            Remedy(
+                "delete {edit} to create that cluster; to adopt one, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
+        )
+
+
+def _lost(plan: ClusterPlan) -> Iterator[Problem]:
+    lost = [each.name for each in plan.cluster.instances if each.lost]
+    if lost and (ruling := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
+        yield Problem(
+            plan.place,
+            Text(
+                "only running members can be adopted, but {etcd_lost} is set for {names}",
+                names=join_words(lost),
+            ),
+            ruling.named(
+                by_hand(
+                    Action.OTHER,
+                    Text(
+                        "remove lost members with `etcdctl member remove`, and delete their {lines}"
+                    ),
+                )
+            ),
+        )
+
+
+def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
+    settings = plan.cluster.settings
+    if settings.adopt not in (None, recorded.cluster_id):
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_adopt} is {adopt}, but this stack has adopted {cluster_id}",
+                adopt=settings.adopt,
+                cluster_id=recorded.cluster_id,
+            ),
+            Remedy(
+                "delete {edit}; to adopt another cluster, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
+        )
+    new = [each.name for each in plan.cluster.present if not plan.previous.of(each.name).binary]
+    if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
+        yield Problem(
+            plan.place,
+            f"the checksum of etcd {settings.version} is unknown, so it cannot be installed for"
+            f" {join_words(new)}",
+            releases.how_to_add(settings.version),
+        )

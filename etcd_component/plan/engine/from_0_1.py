@@ -1,0 +1,59 @@
+"""What the first update after a migration from release 0.1 must not remove. Pure.
+
+Pulumi deletes with the scripts in the state, and a converted one has none yet.
+"""
+
+from collections.abc import Iterator
+
+from etcd_component.model import Monitor, resource_names
+from etcd_component.model.words import join_words
+from etcd_component.plan.engine import review_scope
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
+
+
+def pending(previous: StackRecord) -> list[str]:
+    """The clusters that were converted, and whose first update has not finished."""
+    return [name for name, each in previous.clusters.items() if each.is_migrating]
+
+
+def early_removal(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse any removal. The monitor counts only if no other call can declare it."""
+    previous, monitor = review_scope.concerned(plan), plan.configuration.monitor
+    declared = {each.cluster.name: each for each in plan.clusters}
+    names = pending(previous)
+    removed = [
+        each for name in names for each in _removed(previous.cluster(name), declared.get(name))
+    ]
+    if names and plan.run.whole_stack:
+        removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
+    rulings = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
+    if refused := [(what, ruling) for what, ruling in rulings if ruling.is_refused]:
+        _, first = refused[0]
+        yield Problem(
+            "the first update after the migration from release 0.1",
+            f"it cannot remove {join_words([what for what, _ in refused])}",
+            first.named(first.remedy),
+        )
+
+
+def _removed(previous: ClusterRecord, plan: ClusterPlan | None) -> Iterator[tuple[str, Operation]]:
+    if plan is None:
+        yield f"cluster {previous.name}", Operation.DESTROY
+        return
+    for instance in previous.installed:
+        if instance.name not in plan.members:
+            yield instance.name, Operation.SHRINK
+    for each in sorted(map(str, plan.access.dropped)):
+        yield each, Operation.REMOVE_ACCESS
+
+
+def _removed_monitors(previous: StackRecord, monitor: Monitor | None) -> Iterator[str]:
+    current = resource_names.monitor_on(monitor.node.address) if monitor else ""
+    for owner, recorded in previous.monitor.claimed.items():
+        if owner != current and not recorded.lost:
+            yield f"the monitor on {resource_names.address_of_monitor(owner)}"

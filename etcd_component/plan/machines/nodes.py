@@ -1,0 +1,81 @@
+"""This module decides how an update claims and prepares the machine of an instance."""
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.plan.members.immutable_fields import origin
+from etcd_component.plan.types import NodePlan, RestorePlan, UnfinishedDestroy
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+
+
+def planned(
+    previous: ClusterRecord,
+    cluster: Cluster,
+    instance: Instance,
+    restore: RestorePlan | None,
+    destroy: UnfinishedDestroy | None,
+) -> NodePlan:
+    """Plan the machine of a declared instance."""
+    applied, address = previous.of(instance.name), instance.node.address
+    claimed_at = applied.first_address
+    has_moved, may_correct = previous.has_moved(instance), is_correctable(previous, instance)
+    # Once an update has declared the instance again, its removal looks like a join.
+    is_removing = bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
+    return NodePlan(
+        is_new=not (instance.lost or has_moved or claimed_at == address),
+        is_reinstalled=_is_reinstalled(previous, instance, restore, destroy),
+        # A removal deletes the step of the configuration first.
+        is_half_removed=is_removing and applied.config is None,
+        needs_guard_first=not instance.lost and _is_unguarded(previous, instance, destroy),
+        needs_age=_needs_age(cluster, instance, restore),
+        first_address=claimed_at if has_moved and claimed_at else address,
+        corrects_address=may_correct and applied.address != address,
+        origin=tuple(origin(instance)),
+        corrects_origin=may_correct and applied.origin not in (None, origin(instance)),
+        changes_resource_ids=applied.resource_ids != instance.node.resource_ids,
+        data_notices=applied.data_notices,
+    )
+
+
+def is_correctable(previous: ClusterRecord, instance: Instance) -> bool:
+    """Tell whether an update has tried the instance, which is not bound to its data yet."""
+    was_tried = instance.name in previous.instances
+    return was_tried and not (instance.lost or previous.is_permanent(instance.name))
+
+
+def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
+    """Tell whether `etcd_repair` was raised since the node was last claimed."""
+    return instance.repair > (applied.claim.counters.repair if applied.claim else 0)
+
+
+def _is_reinstalled(
+    previous: ClusterRecord,
+    instance: Instance,
+    restore: RestorePlan | None,
+    destroy: UnfinishedDestroy | None,
+) -> bool:
+    applied = previous.of(instance.name)
+    return (
+        applied.claim is None
+        or (destroy is not None and applied.config is None)
+        or previous.reinstalls(instance)
+        or begins_repair(applied, instance)
+        or previous.moves(instance)
+        or (restore is not None and restore.wanted.number != applied.claim.counters.restored)
+    )
+
+
+def _is_unguarded(
+    previous: ClusterRecord, instance: Instance, destroy: UnfinishedDestroy | None
+) -> bool:
+    if destroy:
+        return instance.name in destroy.survivors
+    # If the first update never finished, only the node knows whether it has a member.
+    applied = previous.of(instance.name)
+    return Operation.CREATE in previous.under_way and applied.is_claimed and not applied.has_guard
+
+
+def _needs_age(cluster: Cluster, instance: Instance, restore: RestorePlan | None) -> bool:
+    backup = cluster.settings.backup
+    decrypts = restore and restore.wanted.keys and instance.name == restore.seed
+    return bool(decrypts or (backup and backup.encrypted_for))

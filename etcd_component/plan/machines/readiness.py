@@ -1,0 +1,169 @@
+"""The answers of machines show whether they have booted, and still hold their members."""
+
+import re
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
+from etcd_component.advice.text import Text, aside
+from etcd_component.model import Instance
+from etcd_component.model.errors import masked
+from etcd_component.plan.machines import replaced_machines
+from etcd_component.plan.observations import NO_CLAIM, NO_DATA, Machine
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.machine.owner_file import names_instance
+from etcd_component.ssh import Login, key_format
+from etcd_component.ssh.probe import Answer
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def unusable(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse machines without a login or their member's data, and warn of doubtful ones."""
+    gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
+    for machine, answer in stack.observed.machines.items():
+        login, instance = machine.node.login, machine.instance
+        if instance and machine.moves:
+            record = stack.previous.cluster(instance.cluster)
+            yield from filter(None, [_failed_move(record, instance, answer)])
+        elif answer.mismatch and not machine.is_new:
+            if instance and answer.mismatch is login:
+                gone[machine.name] = Text(
+                    "{problem} (if only its key is new, {cure})",
+                    problem=answer.problem,
+                    cure=aside(answer.remedy),
+                )
+            else:
+                yield _no_login(machine, answer)
+        elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
+            yield _not_ready(machine, answer) if is_preview else _no_login(machine, answer)
+        elif answer.problem and instance and machine.node.resource_ids:
+            yield _unchecked(instance, answer)
+        elif instance and not (plan := stack.cluster(instance.cluster)).restore:
+            if NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
+                empty.add(machine.name)
+            if not machine.is_new and (loss := _loss(plan, instance, answer)):
+                gone[machine.name] = loss
+        yield from _first_uses(login, answer.login, is_preview=is_preview)
+    for plan in stack.clusters:
+        yield from replaced_machines.refusals(plan, gone, empty)
+
+
+def _not_ready(machine: Machine, answer: Answer) -> Problem:
+    text = Text("{name} is not ready yet ({why})", name=machine.name, why=masked(answer.problem))
+    return Problem("", text, answer.remedy, is_warning=True, separator="; if that lasts, ")
+
+
+def _unchecked(instance: Instance, answer: Answer) -> Problem:
+    """Warn of a silent machine, because some clouds give a new machine the ID of the old one."""
+    text = Text("{name} cannot be checked ({why})", name=instance.name, why=masked(answer.problem))
+    advice = Text(
+        "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
+        number=instance.rejoin + 1,
+    )
+    return Problem("", text, by_hand(Action.DECIDE, advice), is_warning=True)
+
+
+def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Problem]:
+    outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
+    for old, new in ((before, after), (before.bastion, after.bastion)):
+        if old and new and new.host_key and not old.host_key:
+            key = f"{new.host_key.split()[0]} {key_format.fingerprint(new.host_key)}"
+            place = f"first use of {new.host} port {new.port}"
+            yield Problem(place, f"its host key is {key}; {outcome}", is_warning=True)
+
+
+def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
+    """Return what the machine has lost, unless this update brings it back."""
+    member, has_data = plan.members[instance.name], plan.previous.of(instance.name).is_present
+    if NO_DATA in answer.output and has_data and not member.rejoins:
+        return f"its machine has no data in {instance.data_dir} (is its disk mounted?)"
+    if NO_CLAIM in answer.output and not member.repairs:
+        return "it is no longer installed on its machine"
+    return ""
+
+
+def _no_login(machine: Machine, answer: Answer) -> Problem:
+    seconds = machine.node.login.boot_seconds
+    fix = answer.remedy or by_hand(
+        Action.LOOK,
+        Text(
+            "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
+        ),
+    )
+    if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
+        fix += Text(
+            "; {etcd_rejoin:{number}} drops a key pinned on first use",
+            number=machine.instance.rejoin + 1,
+        )
+    waited = f" within {seconds} s" if seconds and machine.delay(answer) else ""
+    return Problem(
+        machine.name,
+        Text("no SSH login{waited}: {problem}", waited=waited, problem=answer.problem),
+        fix,
+    )
+
+
+def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> Problem | None:
+    """Refuse a move unless the answer has the owner file of the member's data."""
+    record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
+    owner = previous.owner
+    other = record.get("name", "")
+    if answer.mismatch:
+        reason = answer.problem
+        fix = by_hand(
+            Action.LOOK,
+            Text(
+                "check address and {etcd_seq}; if they are right, put that machine's key into"
+                " known_hosts"
+            ),
+        )
+    elif answer.problem:
+        reason = Text("no SSH login ({problem})", problem=answer.problem)
+        fix = by_hand(Action.LOOK, Text("check the address, and {ansible_host} if it is set"))
+        if answer.remedy:
+            fix += "; if that is right, " + answer.remedy
+    elif names_instance(record, instance.cluster, instance.name, owner):
+        return None
+    elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:
+        reason = f"this machine is {other}, and the number of a member cannot change"
+        fix = Remedy(
+            "give this address {seq}",
+            seq=Edit("etcd_seq", previous.instances[other].seq, instance.name),
+        )
+    else:
+        reason = f"its data is not in {instance.data_dir} there"
+        fix = by_hand(Action.LOOK, "check the address, and mount its data disk")
+    return _move_refusal(previous, instance, reason, fix)
+
+
+def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy) -> Problem:
+    """Refuse a new address at which the member's data was not found."""
+    name, location = instance.name, instance.node.address
+    former = previous.instances[name].address
+    replacement = (
+        replaced_machines.new_member(instance, former)
+        if instance.node.resource_ids
+        else Text(
+            "delete the {line} of {former} and add {location} with a new {etcd_seq} in the same"
+            " edit: the new member joins before {name} leaves",
+            former=former,
+            location=location,
+            name=name,
+        )
+    )
+    return Problem(
+        location,
+        Text(
+            "according to the state, {name} is a member on {former} and cannot be moved to"
+            " {location}: {reason}",
+            name=name,
+            former=former,
+            location=location,
+            reason=reason,
+        ),
+        Remedy(
+            "{fix}. If this is another machine that replaces it, {replacement}",
+            fix=fix,
+            replacement=replacement,
+        ),
+    )

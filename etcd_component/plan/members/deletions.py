@@ -1,0 +1,67 @@
+"""These checks stop deletions. Pulumi runs those last, and only if the program succeeds."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
+from etcd_component.advice.text import Text, either, join
+from etcd_component.model.words import join_words
+from etcd_component.plan.machines import ssh_logins
+from etcd_component.plan.observations import OutdatedLogin
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+from etcd_component.ssh.failures import RELOGIN, kind_of
+
+
+def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a shrink that would leave only voters that could not start again."""
+    for plan in stack.clusters:
+        voters = [each.name for each in plan.cluster.voters]
+        sound = [each.name for each in plan.undeclared if each.name in stack.observed.sound_data]
+        if sound and all(name in stack.observed.damaged_data for name in voters):
+            yield Problem(
+                "",
+                f"{join_words(sound)} cannot leave: {join_words(voters)} could not start again, so"
+                " no voter would have complete data on its disk. Nothing was removed",
+                by_hand(
+                    Action.UNDO_EDIT, "undo the removal, and follow `etcd-cluster status` first"
+                ),
+                is_warning=_only_warns(stack),
+                separator=". Fix: ",
+            )
+
+
+def outdated_logins(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse deletions that would fail, because they use the SSH login in the state."""
+    if outdated := plan.observed.outdated_logins:
+        yield replace(_of_logins(outdated), is_warning=_only_warns(plan))
+
+
+def no_login_to_leave(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse to take back a destroy while a member that leaves has an outdated login."""
+    if outdated := plan.observed.outdated_logins:
+        yield _of_logins(outdated)
+
+
+def _only_warns(plan: StackPlan) -> bool:
+    """An update fails only after its other steps, but a failed preview would prevent those too."""
+    return plan.run.is_preview and (ssh_logins.is_cure(plan) or not plan.run.needs_all_steps)
+
+
+def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
+    lines = [
+        f"  {join_words(each.needed_by)} on {each.login.user}@{each.login.host}, port"
+        f" {each.login.port}: " + each.reason
+        for each in outdated
+    ]
+    if all(kind_of(each.reason) for each in outdated):  # Each of these reasons has its own remedy.
+        heading = "These deletions would fail, so nothing is deleted:"
+        return Problem("", join("\n", [heading, *lines]))
+    text = Text(
+        "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
+        " deleted:\n{failed}\nThe state needs today's login",
+        failed=join("\n", lines),
+    )
+    flags = either("", " with --ssh-user or --ssh-key")
+    remedy = Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP)
+    return Problem("", text, remedy, separator=". Fix: ")

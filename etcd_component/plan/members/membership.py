@@ -1,0 +1,129 @@
+"""This module decides which members join, restart, rejoin, move and leave."""
+
+from collections.abc import Mapping
+from types import MappingProxyType
+
+from etcd_component import render
+from etcd_component.model import Cluster, Instance, Node
+from etcd_component.plan.machines import nodes
+from etcd_component.plan.members import moves
+from etcd_component.plan.pki.types import PkiPlan
+from etcd_component.plan.types import (
+    MemberAction,
+    MemberFiles,
+    MemberPlan,
+    Mode,
+    Removal,
+    RestorePlan,
+    UndeclaredMember,
+    UnfinishedDestroy,
+)
+from etcd_component.shared.members.configuration import quota_in
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord, Rollout
+
+
+def planned(
+    previous: ClusterRecord,
+    cluster: Cluster,
+    mode: Mode,
+    pki: PkiPlan,
+    restore: RestorePlan | None,
+    restore_number: int,
+    destroy: UnfinishedDestroy | None,
+) -> Mapping[str, MemberPlan]:
+    """Plan each declared instance."""
+    version, arrival = cluster.settings.version, _arrival(previous, cluster, mode)
+    trusted = pki.trust.bundle, pki.token_key.public_key
+    declared = {instance.name for instance in cluster.instances}
+    # Members leave after all others have joined, so one edit may replace a whole cluster.
+    former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]
+
+    def member(instance: Instance) -> MemberPlan:
+        applied = previous.of(instance.name)
+        files = MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
+        repairs = nodes.begins_repair(applied, instance)
+        is_reached = not (instance.lost or instance.is_absent)
+        return MemberPlan(
+            instance=instance,
+            action=_action(applied, instance, arrival),
+            node=nodes.planned(previous, cluster, instance, restore, destroy),
+            files=files,
+            peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
+            resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
+            is_promoted=applied.is_learner and not instance.learner,
+            starts_early=repairs or _gets_new_files(applied, cluster, files),
+            restarts=is_reached and _is_outdated(applied.rollout, version, files, *trusted),
+            raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
+            repeats_rollout=applied.has_other_files,
+            rejoins=instance.rejoin > applied.reports.join.rejoin,
+            repairs=repairs,
+            is_rejoin_raised=instance.rejoin > applied.joined_with.rejoin,
+            is_repair_raised=instance.repair > applied.joined_with.repair,
+            move=moves.planned(previous, instance, restore_number),
+            move_number=moves.number(previous, instance),
+        )
+
+    return MappingProxyType({instance.name: member(instance) for instance in cluster.instances})
+
+
+def undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[UndeclaredMember, ...]:
+    """Return the members that are no longer declared, except those that were marked lost."""
+    declared = {instance.name for instance in cluster.instances}
+    return tuple(
+        UndeclaredMember(
+            each.name,
+            Node(each.address, each.claimed_with) if each.claimed_with else None,
+            is_retained=each.stays_member,
+        )
+        for each in previous.instances.values()
+        if each.is_present and each.name not in declared
+    )
+
+
+def lost_removals(
+    previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None
+) -> tuple[Removal, ...]:
+    """Plan the removal of lost members. Before the cluster is formed, no member lists them."""
+    if not (previous.is_formed and cluster.voters):
+        return ()
+    through = restore.seed if restore else cluster.voters[0].name
+    return tuple(
+        Removal(each.name, each.peer_url, through, previous.of(each.name).has_proof_of_removal)
+        for each in cluster.instances
+        if each.lost
+    )
+
+
+def _arrival(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAction:
+    """Decide how instances become members. They also join members that leave afterwards."""
+    if mode is Mode.ADOPT:
+        return MemberAction.ADOPT
+    has_member = any(previous.of(each.name).is_member for each in cluster.present)
+    return MemberAction.JOIN if has_member or undeclared(previous, cluster) else MemberAction.FOUND
+
+
+def _action(applied: InstanceRecord, instance: Instance, arrival: MemberAction) -> MemberAction:
+    if instance.lost:
+        return MemberAction.IGNORE_LOST if applied.is_removed_as_lost else MemberAction.REMOVE_LOST
+    if not applied.is_member:
+        return arrival
+    return MemberAction.SKIP if instance.is_absent else MemberAction.KEEP
+
+
+def _gets_new_files(applied: InstanceRecord, cluster: Cluster, files: MemberFiles) -> bool:
+    """Tell whether the update installs another version, configuration or unit."""
+    if applied.binary and applied.binary.version != cluster.settings.version:
+        return True
+    return (applied.etcd_config, (applied.config or {}).get(cluster.unit)) != files
+
+
+def _is_outdated(
+    last: Rollout | None, version: str, files: MemberFiles, bundle: str | None, key: str | None
+) -> bool:
+    """Compare with a member's last rollout. The CA bundle and the token key are None if new."""
+    if last is None:
+        return False
+    if bundle is None or key is None or last.version != version:
+        return True
+    return last.fingerprint != render.fingerprint(*files, bundle, key)

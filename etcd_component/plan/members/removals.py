@@ -1,0 +1,250 @@
+"""Members that an update removes, and edits that would remove more than they say.
+
+A renamed cluster is for Pulumi one that is destroyed and another that is new.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text, either
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.words import join_words
+from etcd_component.plan.engine import review_scope
+from etcd_component.plan.members import immutable_fields
+from etcd_component.plan.observations import Occupants
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.state.records.stack import StackRecord
+
+
+def contested(stack: StackPlan) -> list[Instance]:
+    """Return the new instances at an address where the state has a member to displace."""
+    leaving = _holders(undeclared(review_scope.concerned(stack), stack.configuration.clusters))
+    found = []
+    for plan in stack.clusters:
+        taken = {*leaving, *_holders(plan.previous.instances.values())}
+        found += [each.instance for each in plan.joining if each.instance.node.address in taken]
+    return found
+
+
+def successor(recorded: InstanceRecord, occupants: Occupants) -> str:
+    """The instance that was seen on its machine in its place; empty if none was."""
+    seen = occupants.get((recorded.cluster, recorded.address), "")
+    return "" if seen == recorded.name else seen
+
+
+def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
+    """The instances of the last update that are missing from the inventory."""
+    declared = {instance.name for cluster in clusters for instance in cluster.instances}
+    return [instance for instance in previous.instances.values() if instance.name not in declared]
+
+
+def unsafe(plan: StackPlan) -> list[Problem]:
+    """Refuse each member or cluster that is renamed, moved, or removed though protected."""
+    previous, clusters = review_scope.concerned(plan), plan.configuration.clusters
+    occupants = plan.observed.occupants
+    errors = [
+        *_renumbered(plan.clusters, occupants),
+        *_renamed(previous, clusters, whole_stack=plan.run.whole_stack),
+        *_moved(previous, clusters, occupants),
+    ]
+    # One refusal for each instance or cluster is enough, so the safeguard is checked last.
+    refused = {error.place for error in errors}
+    errors += immutable_fields.refusals(plan.clusters, refused)
+    errors += _protected(previous, clusters, refused, occupants)
+    return errors
+
+
+def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
+    """A new number for an address that is another member of the same cluster."""
+    for plan in plans:
+        record, cluster = plan.previous, plan.cluster
+        holders = _holders(record.instances.values())
+        moving = [each.name for each in plan.staying if each.begins_move]
+        for instance in cluster.instances:
+            holder = holders.get(instance.node.address)
+            seen = occupants.get((cluster.name, instance.node.address), "")
+            if holder is None or instance.name in {holder.name, seen}:
+                continue
+            advice = ""
+            if holder.name in moving:
+                if _may_be_another_machine(record, holder, instance):
+                    continue
+                advice = f"; if {holder.name} has moved, delete this address from known_hosts"
+            held = f"this machine is {seen}"
+            if not seen:
+                held = f"according to the state, this machine is {holder.name}"
+            if not seen and instance.name not in record.members:
+                advice += (
+                    f". If the state is outdated and the machine holds {instance.name}, `pulumi up"
+                    " --skip-preview` accepts that once it can log in there"
+                )
+            yield Problem(
+                holder.address,
+                f"{held}, a member of cluster {cluster.name}, and not"
+                f" {instance.name}; the number of a member cannot change, since that would remove"
+                " it together with its data",
+                by_hand(
+                    Action.UNDO_EDIT,
+                    Text(
+                        "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
+                        " its {line}, run `pulumi up`, then add it again with"
+                        " {etcd_seq:{new}}",
+                        seq=record.of(seen or holder.name).seq,
+                        new=instance.seq,
+                    )
+                    + advice,
+                ),
+            )
+
+
+def _may_be_another_machine(
+    previous: ClusterRecord, holder: InstanceRecord, instance: Instance
+) -> bool:
+    """Whether the host key leaves it open who has the address now; the data there then shows it."""
+    former, own = holder.claimed_with, previous.of(instance.name).claimed_with
+    if former is None:
+        return False
+    is_shared = former.host_key is None or (own is not None and own.host_key == former.host_key)
+    return is_shared or former.host_key != instance.node.login.host_key
+
+
+def _renamed(
+    previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
+) -> Iterable[Problem]:
+    """A cluster that is missing while a new one has its addresses."""
+    # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
+    # Anywhere else, that would destroy more than this cluster.
+    is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
+    command = "`pulumi destroy` before this edit" if is_last else "`pulumi up`"
+    for name, instances in _missing_clusters(previous, clusters).items():
+        used = {instance.address for instance in instances}
+        for cluster in clusters:
+            shared = [each.node.address for each in cluster.present if each.node.address in used]
+            if previous.cluster(cluster.name).present or not shared:
+                continue
+            yield Problem(
+                f"cluster {name}",
+                Text(
+                    "missing from the {inventory}, which has a new cluster {name} on its machines"
+                    " {shared}; this would destroy {former} with its data, and create an empty"
+                    " {name}",
+                    name=cluster.name,
+                    shared=join_words(shared),
+                    former=name,
+                ),
+                by_hand(
+                    Action.UNDO_EDIT,
+                    Text(
+                        "a cluster cannot be renamed: {undo}; to replace it by an empty {name},"
+                        " delete {former} first with {command}, then add {name}",
+                        undo=either(
+                            f"restore etcd_cluster: {name}", f'name the resource "{name}" again'
+                        ),
+                        name=cluster.name,
+                        former=name,
+                        command=command,
+                    ),
+                ),
+            )
+
+
+def _moved(
+    previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
+) -> Iterable[Problem]:
+    """A machine that would move from one cluster to another in one update."""
+    missing = _missing_clusters(previous, clusters)
+    leaving = _holders(undeclared(previous, clusters))
+    for cluster in clusters:
+        members = previous.cluster(cluster.name).present
+        for instance in cluster.instances:
+            holder = leaving.get(instance.node.address)
+            if holder is None or holder.cluster == cluster.name or instance.name in members:
+                continue
+            if occupants.get((cluster.name, holder.address)) == instance.name:
+                continue  # The state is older than the move.
+            if holder.cluster in missing and not members:
+                continue  # Refused as a renamed cluster.
+            yield Problem(
+                holder.address,
+                f"according to the state, this machine is {holder.name}, a member of cluster"
+                f" {holder.cluster}, and cannot become {instance.name} of cluster {cluster.name} in"
+                " one update",
+                by_hand(
+                    Action.UNDO_EDIT,
+                    f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi"
+                    f" up`, then add {instance.name}",
+                ),
+            )
+
+
+def _protected(
+    previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
+) -> Iterable[Problem]:
+    """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
+    missing = _missing_clusters(previous, clusters)
+    for name, instances in by_cluster(undeclared(previous, clusters)).items():
+        protected = [instance for instance in instances if instance.protected and not instance.lost]
+        addresses = {instance.address for instance in protected}
+        if f"cluster {name}" in refused or not protected or addresses & refused:
+            continue
+        names = join_words([instance.name for instance in protected])
+        if all(successor(each, occupants) for each in protected):
+            # No update can lift it: their machines refuse the steps of these instances.
+            yield Problem(
+                f"cluster {name}",
+                f"the state is older than the replacement of {names}, and protects it",
+                by_hand(
+                    Action.DECIDE,
+                    "import the newest state; or run `pulumi state unprotect --all` and then"
+                    " `pulumi up`, which protects the present members again",
+                ),
+            )
+            continue
+        subject = "the cluster" if name in missing else names
+        verb = "is" if name in missing or len(protected) == 1 else "are"
+        option = previous.cluster(name).has_protect_option
+        lift = "remove protect=True from the component, " if option else ""
+        yield Problem(
+            f"cluster {name}",
+            Text(
+                "{subject} {verb} missing from the {inventory}, but protected by {etcd_safeguard}",
+                subject=subject,
+                verb=verb,
+            ),
+            by_hand(
+                Action.UNDO_EDIT,
+                Text(
+                    "restore the deleted {lines}; to remove them, first {lift}set"
+                    " {etcd_safeguard:false} and run `pulumi up`",
+                    lift=lift,
+                ),
+            ),
+        )
+
+
+def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:
+    """The instances of each cluster, by number."""
+    ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
+    return {name: [*group] for name, group in groupby(ordered, key=lambda each: each.cluster)}
+
+
+def _joined(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
+    return [instance for instance in instances if instance.is_present]
+
+
+def _holders(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:
+    """Members by address, without instances that never joined: their addresses may still change."""
+    return {instance.address: instance for instance in _joined(instances) if instance.address}
+
+
+def _missing_clusters(
+    previous: StackRecord, clusters: Iterable[Cluster]
+) -> dict[str, list[InstanceRecord]]:
+    """The members of clusters that are missing from the inventory, by cluster."""
+    declared = {cluster.name for cluster in clusters}
+    members = _joined(previous.instances.values())
+    return by_cluster(member for member in members if member.cluster not in declared)

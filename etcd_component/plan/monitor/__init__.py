@@ -1,0 +1,1 @@
+"""Plans the monitor of a stack."""

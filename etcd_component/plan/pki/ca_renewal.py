@@ -1,0 +1,50 @@
+"""The renewal of a CA needs no rotation, and neither does the replacement of an expired one."""
+
+from etcd_component.model import EXTERNAL, Authority, Settings
+from etcd_component.plan.pki.types import ExpiredCa
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.pki import certificates
+from etcd_component.state.records.pki import PkiRecord
+
+
+def expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | None:
+    """Decide what happens to the CA in use if it has expired or is not valid yet."""
+    if not (pki.signers and all(certificates.is_out_of_date(pem, now) for pem in pki.signers)):
+        return None
+    # The provider renews a generated CA by itself.
+    stays = settings.signer == EXTERNAL and certificates.has_expired(settings.ca_cert or "", now)
+    is_postdated = any(certificates.is_postdated(pem, now) for pem in pki.signers)
+    return ExpiredCa(is_postdated, is_replaced=not stays)
+
+
+def signer_is_postdated(plan: ClusterPlan) -> bool:
+    """Tell whether the CA that is to sign exists, but is not valid yet."""
+    settings = plan.cluster.settings
+    pem = declared_pem(plan.previous.pki, settings, settings.signer)
+    return certificates.is_postdated(pem, plan.now)
+
+
+def cuts_off_nothing(plan: ClusterPlan) -> bool:
+    """Tell whether each CA in use is out of date, or still signs after the update."""
+    pki, settings = plan.previous.pki, plan.cluster.settings
+    after = [declared_pem(pki, settings, each) for each in (settings.signer, settings.issuer)]
+    return bool(pki.signers) and all(
+        certificates.is_out_of_date(pem, plan.now) or any(is_renewal(pem, new) for new in after)
+        for pem in pki.signers
+    )
+
+
+def is_renewal(former: str, new: str) -> bool:
+    """Tell whether two PEM texts begin with certificates of one CA, of which either will do."""
+    before, after = certificates.first(former), certificates.first(new)
+    if not (before and after and before.is_same_ca(after)):
+        return False
+    # OpenSSL, unlike etcd, rejects an issuer with another key ID than the one in a certificate.
+    return len({before.key_id, after.key_id} - {b""}) <= 1
+
+
+def declared_pem(pki: PkiRecord, settings: Settings, authority: Authority) -> str:
+    """Return the certificate of a declared CA, valid or not. It is empty if there is none yet."""
+    if authority == EXTERNAL:
+        return settings.ca_cert or ""
+    return pki.ca(authority).pem

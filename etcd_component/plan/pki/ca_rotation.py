@@ -1,0 +1,127 @@
+"""This module decides which steps of a CA rotation are complete, and which come too early.
+
+First all members trust the new CA too, then it signs all certificates, then the old CA is removed.
+Each step is one edit and one update.
+"""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.model import Cluster
+from etcd_component.model.words import join_words
+from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
+from etcd_component.plan.pki.types import RotationPlan
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.state.records.pki import PkiRecord
+
+
+def signer_label(cluster: Cluster) -> str:
+    """Return the label of the CA that is to have issued every certificate in use.
+
+    Empty while members keep their certificates, because another CA issues those of clients.
+    """
+    settings = cluster.settings
+    return "" if settings.keeps_certificates else settings.label_of(settings.signer)
+
+
+def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
+    """Return the labels of the CAs that every member is to trust; empty if there is only one."""
+    labels = tuple(map(cluster.settings.label_of, cluster.settings.authorities))
+    return labels if len(labels) > 1 else ()
+
+
+def planned(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
+    """Decide which steps are complete afterwards. None becomes so while an instance is left out."""
+    signer, trusted = signer_label(cluster), trusted_labels(cluster)
+    is_new_signer = bool(signer) and signer not in pki.signing
+    is_new_trust = bool(trusted) and trusted not in pki.trusted
+    misses_one = any(instance.is_absent for instance in cluster.instances)
+    return RotationPlan(
+        takes_step=pki.is_certified and (is_new_signer or is_new_trust),
+        is_certified=pki.is_certified or not misses_one,
+        signer="" if misses_one and is_new_signer else signer,
+        trusted=() if misses_one and is_new_trust else trusted,
+    )
+
+
+def skips_steps(plan: ClusterPlan) -> bool:
+    """Tell whether the edit would cut off members or clients. A new cluster has none."""
+    return plan.previous.pki.is_certified and bool(_early_signer(plan) or _early_removal(plan))
+
+
+def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse an edit that skips steps of a rotation, and name all of them."""
+    cluster = plan.cluster
+    if not skips_steps(plan):
+        return
+    early_signer = _early_signer(plan)
+    if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
+        yield _other_issuer(plan)
+    else:
+        steps = rotation_steps.way(plan, may_sign=_may_sign(plan))
+        yield Problem(plan.place, early_signer or _early_removal(plan), steps)
+
+
+def _may_sign(plan: ClusterPlan) -> bool:
+    """Tell whether all members have run with the signer beside another CA, and still do."""
+    signer = plan.cluster.settings.signer
+    label = plan.cluster.settings.label_of(signer)
+    return (
+        any(label in labels for labels in plan.previous.pki.trusted)
+        and cas_in_use.is_on_all_members(plan, signer)
+        # Members trust a postdated signer only once they have restarted with its renewal.
+        and not ca_renewal.signer_is_postdated(plan)
+    )
+
+
+def _early_signer(plan: ClusterPlan) -> str:
+    """Say why the declared CA cannot begin to sign; empty if it can, or signs already."""
+    pki, cluster, settings = plan.previous.pki, plan.cluster, plan.cluster.settings
+    if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(plan):
+        return ""
+    if trusted_labels(cluster) in pki.trusted and _may_sign(plan):
+        return ""
+    if len(settings.authorities) > 1:
+        return Text(
+            "CA {signer} cannot sign yet ({etcd_ca_signing}): not all members trust the CAs"
+            " {listed}",
+            signer=settings.signer,
+            listed=" and ".join(map(str, settings.authorities)),
+        )
+    return Text(
+        "only CA {signer} would be trusted ({etcd_ca_trusted}), but certificates of another CA"
+        " are in use and would be rejected",
+        signer=settings.signer,
+    )
+
+
+def _early_removal(plan: ClusterPlan) -> str:
+    """Say why a CA must stay although another one is on record as the signer; else empty."""
+    if not plan.previous.pki.trusted:
+        return ""
+    declared = plan.cluster.settings.authorities
+    dropped = [str(each) for each in cas_in_use.in_use(plan) if each not in declared]
+    if not dropped:
+        return ""
+    return Text(
+        "CA {dropped} would no longer be trusted ({etcd_ca_trusted}), but after an unfinished"
+        " update, members or clients may have its certificates",
+        dropped=join_words(dropped),
+    )
+
+
+def _other_issuer(plan: ClusterPlan) -> Problem:
+    return Problem(
+        plan.place,
+        Text(
+            "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
+            " CA {issuer} cannot take its place yet",
+            issuer=plan.cluster.settings.issuer,
+        ),
+        Remedy(
+            "keep that CA, by default 1, before any new one in {ca_trusted}",
+            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+        ),
+    )

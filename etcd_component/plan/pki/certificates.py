@@ -1,0 +1,129 @@
+"""This module decides which certificates an update issues, with which keys, and why."""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from etcd_component.model import Client, Cluster, Instance, resource_names
+from etcd_component.plan.pki import revocations, validity
+from etcd_component.plan.pki.types import (
+    CertificatePlan,
+    Certificates,
+    Reissue,
+    RevocationPlan,
+    TrustPlan,
+)
+from etcd_component.shared.pki.certificates import bodies, is_postdated
+from etcd_component.state.records.pki import PkiRecord
+
+
+def planned(
+    pki: PkiRecord,
+    cluster: Cluster,
+    trust: TrustPlan,
+    revoked: RevocationPlan,
+    switching: Collection[Client],
+    now: float,
+) -> Certificates:
+    """Plan all certificates of a cluster. The clients in `switching` get another kind of login."""
+    certificate = _Planner(pki, cluster, trust, revoked, switching, now).certificate
+    admin = resource_names.admin_certificate(cluster.name)
+    return Certificates(
+        members={each.name: certificate(each.name, each.name, each) for each in cluster.instances},
+        admin=certificate(admin, admin),
+        monitoring=certificate(resource_names.monitoring_certificate(cluster.name), "monitoring"),
+        clients={
+            each.name: certificate(
+                resource_names.client(cluster.name, each.name), each.user.name, each
+            )
+            for each in cluster.settings.clients
+        },
+        adopted=tuple(pki.kept_certificates),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class _Planner:
+    pki: PkiRecord
+    cluster: Cluster
+    trust: TrustPlan
+    revoked: RevocationPlan
+    switching: Collection[Client]
+    now: float
+
+    def certificate(
+        self, name: str, subject: str, holder: Instance | Client | None = None
+    ) -> CertificatePlan:
+        """Compare the certificate of this logical name with the one in the state."""
+        settings, before = self.cluster.settings, self.pki.certificate(name)
+        client = holder if isinstance(holder, Client) else None
+        is_login = client is not None and client.login == "certificate"
+        key_name, exists = self._key_name(name, client), name in self.pki.certificates
+        added, removed = self._changed_names(holder) if isinstance(holder, Instance) else ((), ())
+        changes_signer = _is_other_ca(before.chain, self.trust.pems[settings.issuer])
+        days = before.hours // validity.HOURS_PER_DAY
+        applies = {
+            Reissue.NAMES: bool(added or removed),
+            Reissue.LOGIN: client in self.switching,
+            Reissue.KEY: key_name not in self.pki.public_keys,
+            Reissue.SIGNER: changes_signer,
+            Reissue.VALIDITY: before.hours > 0 and days != settings.cert_days,
+            Reissue.POSTDATED: is_postdated(before.pem, self.now),
+            Reissue.EXPIRY: _ends_within(before.end, settings.cert_renew_days, self.now),
+        }
+        return CertificatePlan(
+            name=name,
+            holder=holder,
+            key_name=key_name,
+            subject=subject,
+            has_common_name=is_login or settings.issuer not in self.trust.for_logins,
+            validity=validity.planned(before, settings.cert_days, self.now),
+            exists=exists,
+            reissue=next((reason for reason in Reissue if exists and applies[reason]), None),
+            changes_signer=changes_signer,
+            added_names=added,
+            removed_names=removed,
+            other_generations=self._other_generations(client) if client else (),
+        )
+
+    def _key_name(self, name: str, client: Client | None) -> str:
+        """Name the private key after all that calls for a new one.
+
+        A client's key changes with its login, because a key that was harmless without its password
+        must not become a login. It also changes when certificates end: if an interrupted removal is
+        undone, the state still has the revoked certificate and its key.
+        """
+        generation = self.cluster.settings.cert_generation
+        if client is None:
+            return resource_names.certificate_key(name, 1, generation)
+        ended, user = self.revoked.ended.get(client.name), client.user.name
+        label = revocations.label(user, ended) if ended else user
+        owner = resource_names.client(self.cluster.name, label)
+        return resource_names.certificate_key(owner, client.cert_generation, generation)
+
+    def _changed_names(self, member: Instance) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return the DNS names and IP addresses that are added, and those that are removed."""
+        before = self.pki.certificate(member.name).names
+        if not before:
+            return (), ()
+        after = {*member.dns_names, *member.ip_addresses}
+        return tuple(sorted(after - before)), tuple(sorted(before - after))
+
+    def _other_generations(self, client: Client) -> tuple[int, ...]:
+        """Include higher generations, whose certificates stay valid if their edit is undone."""
+        known = {*range(1, client.cert_generation), *self.pki.issued(client.name).generations}
+        return tuple(sorted(known - {client.cert_generation}))
+
+
+def _is_other_ca(before: str, after: str) -> bool:
+    """Tell whether a signer is replaced, and not just written in another layout."""
+    return bool(before) and (bodies(before) or before) != (bodies(after) or after)
+
+
+def _ends_within(end: str, days: int, now: float) -> bool:
+    try:
+        return datetime.fromisoformat(end) - timedelta(days=days) <= datetime.fromtimestamp(
+            now, UTC
+        )
+    except (ValueError, TypeError):
+        return False

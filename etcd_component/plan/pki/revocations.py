@@ -1,0 +1,117 @@
+"""This module decides which certificates of clients are revoked after an update.
+
+A certificate names its user, and a new declaration or a restore brings that user back. So the
+removal of a client, or a change of its login, ends its certificates: they stay revoked for good.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.model import EXTERNAL, Client, Cluster
+from etcd_component.plan.pki.types import RevocationPlan
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.pki import PkiRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
+    """Add this update's revocations to the recorded ones, and compare with each member's list."""
+    pki, settings = previous.pki, cluster.settings
+    names = sorted({*pki.revocations.ended, *pki.clients})
+    ended = {name: serials for name in names if (serials := _ended(previous, cluster, name))}
+    ended_labels = {name: label(name, serials) for name, serials in ended.items()}
+    known = (f"{name}:{number}" for name, number, has in _generations(previous, cluster) if has)
+    declared = (*known, *settings.revoked)
+    labels = (*declared, *ended_labels.values())
+    lists = (previous.of(each.name).revoked for each in cluster.present)
+    installed = [entries for entries in lists if entries is not None]
+    missing = {each for each in labels if any(each not in entries for entries in installed)}
+    dropped = sorted({each for entries in installed for each in entries} - {*labels})
+    still_revoked = {*settings.revoked}.union(*ended.values())
+    incomplete_cas = _incomplete_cas(previous, cluster)
+    return RevocationPlan(
+        ended=ended,
+        ended_labels=ended_labels,
+        labels=labels,
+        ending=tuple(name for name, entry in ended_labels.items() if entry in missing),
+        added=tuple(entry for entry in declared if entry in missing),
+        lifted=tuple(entry for entry in dropped if {*_serials(pki, entry)} - still_revoked),
+        locked_out=tuple(
+            each.name for each in settings.clients if _is_locked_out(pki, each, ended)
+        ),
+        incomplete_cas=tuple(incomplete_cas),
+        may_miss_certificates=bool({EXTERNAL, *incomplete_cas} & {*settings.authorities}),
+    )
+
+
+def label(client: str, serials: Sequence[str]) -> str:
+    """Name the entry for a client's ended certificates. It changes whenever more of them end."""
+    return f"{client}:ended-{len(serials)}"
+
+
+def unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of revoked generations that revoke nothing, although their certificates may be valid."""
+    for name, number, is_known in _generations(plan.previous, plan.cluster):
+        if not is_known and plan.pki.revocations.may_miss_certificates:
+            advice = Text(
+                "If there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
+                " delete the entry"
+            )
+            yield Problem(
+                plan.place,
+                f"generation {number} of client {name} is listed as revoked, but the state knows"
+                " no certificate of it, so that entry revokes nothing",
+                by_hand(Action.DECIDE, advice),
+                is_warning=True,
+                separator=". ",
+            )
+
+
+def _ended(previous: ClusterRecord, cluster: Cluster, client: str) -> list[str]:
+    """Return the serial numbers of a client's certificates that have ended or end now, sorted."""
+    serials = {*previous.pki.revocations.ended.get(client, ())}
+    issued = previous.pki.issued(client)
+    login = next((each.login for each in cluster.settings.clients if each.name == client), None)
+    if login is None or (issued.login, login) == ("certificate", "password"):
+        serials |= issued.serials
+    elif (issued.login, login) == ("password", "certificate"):
+        # The current certificate is no login, and the client needs it until the update ends. An
+        # earlier one may be a login, because release 0.4 revoked none when the login changed.
+        serials |= issued.serials - {issued.current}
+    return sorted(serials)
+
+
+def _serials(pki: PkiRecord, entry: str) -> Sequence[str]:
+    """Return the serial numbers behind an entry that the inventory has declared."""
+    client, _, number = entry.partition(":")
+    if not number:
+        return [entry]
+    return pki.issued(client).generations.get(int(number), ()) if number.isdecimal() else ()
+
+
+def _is_locked_out(pki: PkiRecord, client: Client, ended: Mapping[str, Sequence[str]]) -> bool:
+    issued = pki.issued(client.name)
+    generations = (issued.generations.get(number, ()) for number in client.revoked)
+    return issued.current in {*ended.get(client.name, ())}.union(*generations)
+
+
+def _generations(previous: ClusterRecord, cluster: Cluster) -> Iterator[tuple[str, int, bool]]:
+    """Yield client and number of each revoked generation, and whether its serials are known."""
+    for client in cluster.settings.clients:
+        for number in client.revoked:
+            issued = previous.pki.issued(client.name)
+            yield client.name, number, bool(issued.generations.get(number))
+
+
+def _incomplete_cas(previous: ClusterRecord, cluster: Cluster) -> list[int]:
+    recorded = previous.pki.revocations
+    known = {*recorded.ended, *previous.pki.clients}
+    existing = sorted(previous.pki.generated_cas)
+    # `pulumi destroy --target` deletes the resources of a client without running the program.
+    if {*previous.declared.get("clients", ())} - known:
+        return existing
+    # A new CA may have the number of a deleted one.
+    new = {*cluster.settings.authorities} - {*existing}
+    return [number for number in recorded.incomplete_cas if number not in new]

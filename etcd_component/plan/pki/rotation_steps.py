@@ -1,0 +1,109 @@
+"""The whole way from a cluster's present CAs to the declared ones, as one remedy. Pure."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.text import join
+from etcd_component.model import EXTERNAL, Authority, Cluster
+from etcd_component.plan.pki import cas_in_use
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.state.records.cluster import ClusterRecord
+
+_FILES: Final = by_hand(Action.OTHER, "give all clients their files")
+_EXCHANGE: Final = Remedy(
+    "an external CA is not exchanged for another in place: restore the old {ca_cert}, {rotate}. A"
+    " renewal needs no rotation if it keeps key, subject and subjectKeyIdentifier",
+    ca_cert=Edit("etcd_ca_cert", Change.REVERT),
+    rotate=by_hand(Action.OTHER, "rotate to a generated CA, and then to the new one"),
+)
+
+
+def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
+    """The updates that replace an edit which skips steps of a rotation.
+
+    `may_sign`: whether all members run with the declared signer among their trusted CAs.
+    """
+    settings, signer = plan.cluster.settings, _present_signer(plan.previous)
+    if signer == EXTERNAL == settings.signer and not may_sign:
+        return _EXCHANGE
+    updates = _updates(plan, signer, may_sign=may_sign)
+    if EXTERNAL in _needed(plan, signer) and not settings.ca_cert:
+        return Remedy(
+            "restore {ca_cert} and any {ca_key}; {updates}",
+            ca_cert=Edit("etcd_ca_cert", Change.REVERT),
+            ca_key=Edit("etcd_ca_key", Change.REVERT),
+            updates=join("; ", updates),
+        )
+    return Remedy("{updates}", updates=join("; ", updates))
+
+
+def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterator[Remedy]:
+    previous, settings, needed = plan.previous, plan.cluster.settings, _needed(plan, signer)
+    is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
+    if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
+        # The lines were deleted after a rotation. Another CA 1 would gain nothing.
+        yield _update(needed, signer) + ". CA 1 no longer exists, so keep these settings"
+        return
+    if settings.keeps_certificates and previous.has_issued_certificates:
+        yield _update(_listed(previous, needed), max(needed, key=_number))
+        yield _FILES + ". Members cannot return to a CA without its key, so keep these settings"
+        return
+    if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
+        # That setting changes only in an update that adds no CA.
+        yield _update(needed, signer)
+    missing = (each for each in needed if each not in settings.authorities)
+    listed = _listed(previous, (*missing, *settings.authorities))
+    if not (may_sign and listed in _trusted_lists(previous)):
+        yield from (_update(listed, signer), _FILES)
+    yield from (_update(listed, settings.signer), _FILES)
+    if {*listed} != {*settings.authorities}:
+        yield _last_update(plan.cluster)
+
+
+def _update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
+    return Remedy(
+        "set {trusted} and {signing}, and run {up}",
+        trusted=Edit("etcd_ca_trusted", listed),
+        signing=Edit("etcd_ca_signing", signer),
+        up=UP,
+    )
+
+
+def _last_update(cluster: Cluster) -> Remedy:
+    """Back to the edit that was refused."""
+    settings = cluster.settings
+    if settings.ca_trusted:
+        trusted = Edit("etcd_ca_trusted", settings.ca_trusted)
+        return Remedy("then set {trusted}, and run {up}", trusted=trusted, up=UP)
+    return Remedy(
+        "then repeat this edit, without {trusted} and {signing}, and run {up}",
+        trusted=Edit("etcd_ca_trusted", Change.DELETE),
+        signing=Edit("etcd_ca_signing", Change.DELETE),
+        up=UP,
+    )
+
+
+def _trusted_lists(previous: ClusterRecord) -> list[tuple[Authority, ...]]:
+    """Each list of several CAs that all members have run with."""
+    return [tuple(map(cas_in_use.of_label, labels)) for labels in sorted(previous.pki.trusted)]
+
+
+def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Authority, ...]:
+    """A list with these CAs. That of the members is preferred, because another restarts them."""
+    fitting = (each for each in _trusted_lists(previous) if {*needed} <= {*each})
+    return next(fitting, needed)
+
+
+def _needed(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
+    return tuple(dict.fromkeys((signer, *cas_in_use.in_use(plan))))
+
+
+def _present_signer(previous: ClusterRecord) -> Authority:
+    """The CA that last signed all certificates. Members that keep theirs have no record of it."""
+    unrecorded: Authority = EXTERNAL if previous.pki.external_ca else 1
+    return max(map(cas_in_use.of_label, previous.pki.signing), key=_number, default=unrecorded)
+
+
+def _number(authority: Authority) -> int:
+    return authority if isinstance(authority, int) else 0

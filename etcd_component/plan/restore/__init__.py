@@ -1,0 +1,1 @@
+"""Plans a restore, and the fencing of the machines that miss it."""

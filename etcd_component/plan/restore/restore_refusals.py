@@ -1,0 +1,151 @@
+"""Restores that could replace the wrong data, or leave two clusters serving."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.model import Restore
+from etcd_component.model.words import join_words
+from etcd_component.plan.observations import SnapshotFile
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.restore import fencing
+from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.restore.restoring import over_quota
+
+
+def unsafe(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a restore that could replace the wrong data, or only that of some members."""
+    for plan in stack.clusters if stack.run.can_check_restores else ():
+        if plan.restore:
+            yield from _of_pending(plan, plan.restore)
+        else:
+            yield from _of_former(plan)
+            yield from fencing.return_with_former_data(plan)
+
+
+def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
+    wanted, number = restore.wanted, restore.wanted.number
+    if wanted.rm_former_data:
+        last = plan.previous.restored
+        older = f"to delete the data from before restore {last}, set number: {last}; "
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_restore}: rm_former_data would delete the former data before the restored"
+                " data has been checked"
+            ),
+            Remedy(
+                "{older}delete rm_former_data, and set it once restore {number} is done",
+                edit=Edit("etcd_restore.rm_former_data", Change.DELETE),
+                older=older if last else "",
+                number=number,
+            ),
+        )
+    began = Text("{etcd_restore}: restore {number} began on", number=number)
+    anew = Remedy(
+        "set number: {number} to begin with another member",
+        edit=Edit("etcd_restore.number", number + 1),
+        number=number + 1,
+    )
+    # The data may be on a lost machine only.
+    for instance in plan.cluster.instances:
+        if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
+            yield Problem(
+                plan.place,
+                Text("{began} {name}, which is lost", began=began, name=instance.name),
+                anew,
+            )
+    # The first seed may have switched, and would go on serving.
+    if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
+        yield Problem(
+            plan.place,
+            Text(
+                "{began} {seed}, not on {survivor}",
+                began=began,
+                seed=seed,
+                survivor=wanted.survivor,
+            ),
+            anew,
+        )
+    present = [instance.name for instance in plan.cluster.present]
+    if wanted.survivor and wanted.survivor not in present:
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_restore}: {survivor} is lost or not in the {inventory}",
+                survivor=wanted.survivor,
+            ),
+            by_hand(Action.DECIDE, f"choose one of {join_words(present)}"),
+        )
+
+
+def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
+    """The problem of a number that was used."""
+    wanted, last, source = (
+        plan.cluster.settings.restore,
+        plan.previous.restored,
+        plan.previous.restored_from,
+    )
+    if wanted and not (
+        wanted.number == last and (wanted.rm_former_data or wanted.source == source)
+    ):
+        yield Problem(
+            plan.place,
+            Text(
+                "{etcd_restore}: restore {last} was done before, so nothing would be restored",
+                last=last,
+            ),
+            Remedy(
+                "set number: {number} for another restore, or delete {etcd_restore}",
+                edit=Edit("etcd_restore.number", last + 1),
+                number=last + 1,
+            ),
+        )
+
+
+def unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a local snapshot that cannot be restored, before it is uploaded."""
+    for name, file in stack.observed.snapshots.items():
+        plan = stack.cluster(name)
+        quota = plan.cluster.settings.quota_bytes
+        if plan.restore and (fault := _fault(file, plan.restore.wanted, quota)):
+            text = Text("{etcd_restore}: {problem}", problem=fault.problem)
+            yield Problem(plan.place, text, fault.fix)
+
+
+def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> Finding | None:
+    if not file.exists:
+        return Finding(
+            f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
+            by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
+        )
+    if not file.is_readable:
+        fix = by_hand(Action.OTHER, "give your user access to it")
+        return Finding(f"{file.path} cannot be read", fix)
+    if file.is_encrypted:
+        fix = by_hand(Action.OTHER, "add its passphrase or identity")
+        return None if wanted.keys else Finding(f"{file.name} is encrypted", fix)
+    if file.damage is not None:
+        fix = by_hand(Action.OTHER, "copy it again, or set `from` to another snapshot")
+        return Finding(f"{file.name} cannot be restored: {file.damage}", fix)
+    return over_quota(file.name, file.size, quota)
+
+
+def done_on_other_nodes(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse to begin a restore on one node when others have done it: two clusters would serve."""
+    for plan in stack.clusters:
+        if not (plan.restore and plan.restore.wanted.done_on):
+            continue
+        wanted, seed = plan.restore.wanted, plan.restore.seed
+        # The steps of a node that does not answer fail before any member stops.
+        if seed in stack.observed.not_restored:
+            text = Text(
+                "{etcd_restore}: restore {number} is over on {done}, so it cannot begin with"
+                " {seed}",
+                number=wanted.number,
+                done=join_words(wanted.done_on),
+                seed=seed,
+            )
+            number = Edit("etcd_restore.number", wanted.last_on_nodes + 1)
+            yield Problem(plan.place, text, Remedy("set {number} to restore again", number=number))

@@ -1,0 +1,31 @@
+"""This module decides which voters take a backup before an edit that is hard to undo."""
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.plan.settings.types import BackupFirstPlan
+from etcd_component.plan.types import BootstrapPlan
+from etcd_component.render.backup import guarded
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster, bootstrap: BootstrapPlan) -> BackupFirstPlan:
+    """Compare the version and the CAs with those for which each voter last took a backup."""
+    reached = (voter for voter in cluster.voters if not voter.is_absent)
+    changes = {previous.of(voter.name).backed_up_before for voter in reached}
+    is_due = bool(cluster.settings.backup and changes - {None, "", guarded(cluster)})
+    further = further_voters(cluster)
+    idle = tuple(each for each in further if each.is_absent or not is_due)
+    deferred = cluster.instances if bootstrap.is_first_attempt else idle
+    return BackupFirstPlan(
+        is_due=is_due,
+        further_voters=frozenset(each.name for each in further),
+        deferred=frozenset(each.name for each in deferred),
+    )
+
+
+def further_voters(cluster: Cluster) -> tuple[Instance, ...]:
+    """Return the voters after the first, if a target may be on the first one's own disk.
+
+    All of them try, because it is not known beforehand which of them can take a backup.
+    """
+    backup = cluster.settings.backup
+    return cluster.voters[1:] if backup and backup.has_directory else ()

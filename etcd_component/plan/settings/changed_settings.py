@@ -1,0 +1,72 @@
+"""This module finds the settings of a cluster that an update changes."""
+
+from etcd_component.model import Cluster, Instance, Settings
+from etcd_component.plan.pki import tls_options
+from etcd_component.plan.settings.types import ProxyPlan, SettingsPlan, Switch
+from etcd_component.render import exporter
+from etcd_component.shared.protocol.result import digest
+from etcd_component.shared.protocol.sections import join_sections, sections
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.instance import Binary
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
+    """Compare the declared settings with what the last update has applied to each node."""
+    settings, installed = cluster.settings, previous.installed
+    applied = [previous.of(each.name) for each in cluster.present]
+    # `protect=True` on the component is the safeguard too, and the inventory does not show it.
+    stays_protected = settings.safeguard or previous.has_protect_option
+    removals = [each.claim.uninstall_removes for each in installed if each.claim]
+    snapshots = {each.final_snapshot for each in installed if each.has_guard and each.removes_data}
+    configs = [each.etcd_config for each in applied if each.etcd_config]
+    signs_tokens = settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
+    had_pigsty_paths = any(each.has_pigsty_paths for each in applied)
+    return SettingsPlan(
+        lifts_safeguard=previous.protected and not stays_protected,
+        changes_rm_data=any(each.removes_data != settings.rm_data for each in installed),
+        changes_rm_pkg=any(("software" in each) != settings.rm_pkg for each in removals),
+        changes_final_snapshot=settings.rm_data and bool(snapshots - {settings.final_snapshot}),
+        changes_checksum=any(_has_other_checksum(each.binary, settings) for each in applied),
+        changes_token_kind=any(("\nauth-token:" in each) != signs_tokens for each in configs),
+        narrows_tls=tls_options.are_narrowed(previous, cluster),
+        pigsty_paths=Switch.between(had_pigsty_paths, settings.pigsty_paths),
+        proxy=_proxy(previous, settings),
+        exporters={each.name: _exporter(previous, cluster, each) for each in cluster.present},
+        with_other_source=frozenset(
+            each.name for each in applied if _has_other_source(each.binary, settings)
+        ),
+    )
+
+
+def _has_other_checksum(binary: Binary | None, settings: Settings) -> bool:
+    if binary is None or (binary.method, binary.version) != (settings.install, settings.version):
+        return False
+    # An adopted member may have been installed without any.
+    return bool(binary.checksums) and binary.checksums != settings.archive_sha256
+
+
+def _has_other_source(binary: Binary | None, settings: Settings) -> bool:
+    if binary is None or binary.version != settings.version:
+        return False
+    url = digest(settings.archive_url) if settings.install == "archive" else ""
+    return (binary.method, binary.url_digest) != (settings.install, url)
+
+
+def _proxy(previous: ClusterRecord, settings: Settings) -> ProxyPlan:
+    url = Switch.between(previous.proxy.get("url"), settings.proxy)
+    if url or not settings.proxy:
+        return ProxyPlan(url)
+    return ProxyPlan(
+        url=None,
+        changes_exemptions=tuple(previous.proxy["exempt"]) != settings.no_proxy,
+        changes_login=previous.proxy_login not in {None, settings.proxy_login or ""},
+    )
+
+
+def _exporter(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Switch | None:
+    before, units = previous.of(instance.name).exporter, exporter.units(cluster, instance)
+    if before is None:
+        return Switch.ON if units else None
+    if not units:
+        return Switch.OFF
+    return None if before == sections(join_sections(units)) else Switch.RECONFIGURE

@@ -1,0 +1,45 @@
+"""This module decides which voters the nodes prefer in handovers, and which must learn that.
+
+The leader's zone is often changed because a zone is down. An outdated preference harms no data, so
+a machine that is down keeps it until an update reaches it.
+"""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.model import Cluster
+from etcd_component.model.words import join_words
+from etcd_component.model.zones import Zones
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.settings.types import ZonesPlan
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
+    """Compare the declared zones with the recorded ones, and with each node's preference."""
+    before, after = previous.zones, Zones.of(cluster)
+    preferred = after.preferred(each.name for each in cluster.instances if not each.learner)
+    wanted = preferred if cluster.settings.leader_zone else None
+    applied = (previous.of(each.name) for each in cluster.present)
+    return ZonesPlan(
+        reassigned=tuple(
+            each.name for each in cluster.present if each.zone != before.by_instance.get(each.name)
+        ),
+        changes_leader_zone=before.leader != after.leader,
+        preferred_leaders=tuple(preferred),
+        outdated_nodes=frozenset(each.name for each in applied if each.preferred_leaders != wanted),
+    )
+
+
+def unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of the machines that keep their former preference, because they are down."""
+    if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
+        yield Problem(
+            plan.place,
+            f"without a working login, {join_words(missed)} will not learn which voters to prefer"
+            " as leader",
+            Remedy("Run {up} when the login works again", up=UP),
+            is_warning=True,
+            separator=". ",
+        )

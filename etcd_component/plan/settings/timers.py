@@ -1,0 +1,33 @@
+"""This module decides how the timers for backups and defragmentation change."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.model import Cluster
+from etcd_component.plan.settings.types import Switch, TimerChange, TimersPlan
+from etcd_component.render import desired_state
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
+    """Compare the declared timers with those of the last update."""
+    before, after = previous.declared, desired_state.cluster_document(cluster)
+    former, backup = before.get("backup") or {}, cluster.settings.backup
+    had_directory = any(each["kind"] == "directory" for each in former.get("targets", {}).values())
+    return TimersPlan(
+        backup=_change(former, after["backup"]),
+        defrag=_change(before.get("defrag") or {}, after.get("defrag") or {}),
+        ends_encryption=bool(former.get("recipients") and backup and not backup.encrypted_for),
+        unavailable_backups=_departing_voters(previous, cluster) if had_directory else (),
+    )
+
+
+def _change(before: Mapping[str, Any], after: Mapping[str, Any]) -> TimerChange:
+    changed = tuple(name for name in after if after[name] != before.get(name))
+    # A setting that only an earlier release has recorded is no change.
+    return TimerChange(None if after and not changed else Switch.between(before, after), changed)
+
+
+def _departing_voters(previous: ClusterRecord, cluster: Cluster) -> tuple[str, ...]:
+    gone = map(previous.of, sorted(previous.members - {each.name for each in cluster.present}))
+    return tuple(each.name for each in gone if not (each.is_learner or each.is_removed_as_lost))

@@ -1,0 +1,44 @@
+"""An update that skips a generation of the root password is refused."""
+
+from __future__ import annotations
+
+import pytest
+
+from etcd_component.model import User
+from etcd_component.plan import conflicts
+from etcd_component.plan.access.root_password import unknown_password
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import StackRecord
+from tests.unit.exported import state_after
+from tests.unit.plans import plan_of
+from tests.unit.recording import cluster, recorded
+
+
+def after(generation: int) -> LastUpdate:
+    """The state of a cluster that was created with that generation."""
+    return state_after(recorded(cluster(1, root_password_generation=generation)))
+
+
+@pytest.mark.parametrize(
+    ("before", "desired", "refused"),
+    [(1, 1, False), (1, 2, False), (1, 3, True), (7, 7, False), (7, 8, False), (7, 9, True)],
+)
+def test_the_root_password_generation_can_only_be_raised_by_one(
+    before: int, desired: int, refused: bool
+) -> None:
+    errors = [
+        *unknown_password(plan_of(after(before), cluster(1, root_password_generation=desired)))
+    ]
+    assert [error.place for error in errors] == (["cluster etcd"] if refused else [])
+
+
+def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
+    desired = [cluster(1, root_password_generation=5)]
+    assert [*unknown_password(plan_of(StackRecord(), *desired))] == []
+
+
+def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
+    previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
+    assert [*conflicts.must_wait(plan_of(previous, cluster(1)))] == []
+    (problem,) = conflicts.must_wait(plan_of(previous, cluster(1, root_password_generation=2)))
+    assert problem.text.startswith("user app cannot be removed in an update that changes root's")

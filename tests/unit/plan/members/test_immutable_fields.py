@@ -1,0 +1,64 @@
+"""A member keeps its data directory and its role, and its address unless the state shows a move."""
+
+from __future__ import annotations
+
+import dataclasses
+
+import pytest
+
+from etcd_component.model import Cluster
+from etcd_component.plan.members.immutable_fields import refusal
+from etcd_component.plan.members.removals import unsafe
+from etcd_component.state.last_update import parse
+from etcd_component.state.records.stack import UNAVAILABLE
+from tests.unit.exported import export
+from tests.unit.plans import stack_plan_of
+from tests.unit.recording import cluster, node, recorded
+
+ORIGIN = ["10.10.10.10", "/data/etcd", "voter"]
+
+
+def with_first(model: Cluster, **changes: object) -> Cluster:
+    first, *others = model.instances
+    changed = dataclasses.replace(first, **changes)  # type: ignore[arg-type]
+    return dataclasses.replace(model, instances=(changed, *others))
+
+
+@pytest.mark.parametrize(
+    ("origin", "reason"),
+    [
+        (["10.10.10.99", "/data/etcd", "voter"], "cannot be moved to 10.10.10.10 while"),
+        (["10.10.10.10", "/data/other", "voter"], "has its data in /data/other"),
+        (ORIGIN, None),
+        (["10.10.10.10", "/data/etcd", "learner"], None),
+        ([], None),
+        (None, None),
+    ],
+)
+def test_a_member_cannot_change_its_address_or_data_directory(
+    origin: list[str] | None, reason: str | None
+) -> None:
+    error = refusal(cluster(1).instances[0], origin)
+    assert error is None if reason is None else reason in str(error)
+
+
+def test_a_voter_cannot_become_a_learner() -> None:
+    learner = dataclasses.replace(cluster(1).instances[0], learner=True)
+    assert "cannot demote a voter" in str(refusal(learner, ORIGIN))
+    assert refusal(learner, [*ORIGIN[:2], "learner"]) is None
+
+
+def test_new_addresses_are_left_to_the_machines() -> None:
+    moved = with_first(cluster(3), node=node("10.10.10.99"))
+    lost = with_first(moved, lost=True)
+    # The host keys are secrets of the state.
+    readable = parse(export(recorded(cluster(3)), revealed=True))
+    first, second, third = cluster(3).instances
+    exchanged = (
+        dataclasses.replace(first, node=second.node),
+        dataclasses.replace(second, node=first.node),
+        third,
+    )
+    for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
+        assert unsafe(stack_plan_of(readable, model)) == []
+    assert unsafe(stack_plan_of(UNAVAILABLE, moved)) == []

@@ -1,0 +1,50 @@
+"""A step of a CA rotation is refused until the previous step is complete."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from etcd_component.model.resource_types import CLUSTER, STASH
+from etcd_component.plan.pki.ca_rotation import skipped_steps
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.stack import UNAVAILABLE
+from tests.unit.exported import stack_of
+from tests.unit.plans import plan_of
+from tests.unit.recording import cluster
+
+
+@pytest.mark.parametrize(
+    ("desired", "before", "problem"),
+    [
+        # A new cluster, and one whose creation was interrupted.
+        ({"ca_trusted": (1, 2), "ca_signing": 2}, [], None),
+        ({"ca_trusted": (2,)}, ["ca-2-signs"], None),
+        # No change; then each step in order: trust CA 2, sign with CA 2, remove CA 1.
+        ({}, ["certified", "ca-1-signs"], None),
+        ({"ca_trusted": (1, 2), "ca_signing": 1}, ["certified", "ca-1-signs"], None),
+        ({"ca_trusted": (1, 2), "ca_signing": 2}, ["certified", "ca-1-2-trusted"], None),
+        ({"ca_trusted": (2,)}, ["certified", "ca-2-signs"], None),
+        # Steps before the previous one is complete.
+        ({"ca_trusted": (1, 2), "ca_signing": 2}, ["certified"], "CA 2 cannot sign yet"),
+        ({"ca_trusted": (2,)}, ["certified"], "only CA 2 would be trusted"),
+        (
+            {"ca_cert": "EXTERNAL", "ca_key": "KEY"},
+            ["certified", "ca-external-00000000-signs"],
+            "is not exchanged for another in place",
+        ),
+    ],
+)
+def test_a_ca_rotation_step_is_refused_before_the_previous_step_is_complete(
+    desired: dict[str, Any], before: list[str], problem: str | None
+) -> None:
+    stashes = {(STASH, f"etcd-{name}"): {"output": "an earlier run"} for name in before}
+    previous = stack_of(LastUpdate(outputs={(CLUSTER, "etcd"): {}, **stashes}))
+    errors = [*map(str, [*skipped_steps(plan_of(previous, cluster(1, **desired)))])]
+    assert len(errors) == (problem is not None)
+    assert all(str(problem) in error for error in errors)
+
+
+def test_without_a_state_a_preview_refuses_no_ca_rotation_step() -> None:
+    assert [*skipped_steps(plan_of(UNAVAILABLE, cluster(1, ca_trusted=(2,))))] == []
