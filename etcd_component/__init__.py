@@ -12,7 +12,7 @@ if TYPE_CHECKING:
         Node,
         Settings,
     )
-    from etcd_component.resources.args import (
+    from etcd_component.resources.components.args import (
         BackupArgs,
         BackupTargetArgs,
         ClientArgs,
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
         SshArgs,
         UserArgs,
     )
-    from etcd_component.resources.cluster import EtcdCluster, by_cluster
-    from etcd_component.resources.monitor import Monitor, MonitorArgs
-    from etcd_component.resources.program import load, run_stack
-    from etcd_component.resources.review import Review
-    from etcd_component.resources.run import read_state
+    from etcd_component.resources.components.cluster import EtcdCluster, by_cluster
+    from etcd_component.resources.components.monitor import Monitor, MonitorArgs
+    from etcd_component.resources.components.program import load, run_stack
+    from etcd_component.resources.engine.run import read_state
+    from etcd_component.resources.review.phases import Review
 
 __all__ = [
     "BackupArgs",
@@ -60,15 +60,15 @@ __all__ = [
 ]
 
 _MODULES: Final = {
-    **{name: "resources.args" for name in __all__ if name.endswith("Args")},
-    "EtcdCluster": "resources.cluster",
-    "Monitor": "resources.monitor",
-    "MonitorArgs": "resources.monitor",
-    "Review": "resources.review",
-    "by_cluster": "resources.cluster",
-    "load": "resources.program",
-    "run_stack": "resources.program",
-    "read_state": "resources.run",
+    **{name: "resources.components.args" for name in __all__ if name.endswith("Args")},
+    "EtcdCluster": "resources.components.cluster",
+    "Monitor": "resources.components.monitor",
+    "MonitorArgs": "resources.components.monitor",
+    "Review": "resources.review.phases",
+    "by_cluster": "resources.components.cluster",
+    "load": "resources.components.program",
+    "run_stack": "resources.components.program",
+    "read_state": "resources.engine.run",
 }
 
 

@@ -1,4 +1,4 @@
-"""`etcd_component/resources/args.py`: the typed arguments, as source that editors and mypy read."""
+"""Generates `resources/components/args.py`, the typed arguments that editors and mypy read."""
 
 import json
 import keyword
@@ -22,8 +22,6 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from pulumi import Input
-
-from etcd_component.resources.args_mapping import as_mapping as as_mapping  # noqa: PLC0414
 '''
 _SCALARS: Final = {"string": "str", "integer": "int", "boolean": "bool"}
 _DICT: Final = "Mapping[str, Any]"

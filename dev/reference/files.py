@@ -31,7 +31,7 @@ def generated() -> dict[Path, str]:
     status = ROOT / "docs/reference/status.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
-        ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
+        ROOT / "etcd_component/resources/components/args.py": argument_classes.text(),
         reference: page.with_tables(reference.read_text(encoding="utf-8")),
         table: table_page.with_tables(table.read_text(encoding="utf-8")),
         clients: clients_page.with_table(clients.read_text(encoding="utf-8")),

@@ -8,7 +8,7 @@ from typing import Any, Final
 from dev.reference import argument_classes
 from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, SHAPES
 from etcd_component.model import resource_types
-from etcd_component.resources.provider_names import camel_case, in_schema_terms
+from etcd_component.resources.components.provider_names import camel_case, in_schema_terms
 
 Schema = dict[str, Any]
 

@@ -30,7 +30,7 @@ cat /etc/etcd/etcd/etcd.yaml
 ls -lR /data /etc/etcd /run/etcd-node
 """
 _NO_REVIEW = """
-from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.review.phases import UpdateReview
 UpdateReview._refuse = lambda _: None
 """
 

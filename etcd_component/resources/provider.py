@@ -20,10 +20,16 @@ from pulumi.runtime.stack import wait_for_rpcs
 
 from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
-from etcd_component.resources import display, failed_steps, run
-from etcd_component.resources.cluster import EtcdCluster
-from etcd_component.resources.monitor import Monitor, MonitorArgs
-from etcd_component.resources.provider_names import camel_case, in_schema_terms, python_arguments
+from etcd_component.resources.components.cluster import EtcdCluster
+from etcd_component.resources.components.monitor import Monitor, MonitorArgs
+from etcd_component.resources.components.provider_names import (
+    camel_case,
+    in_schema_terms,
+    python_arguments,
+)
+from etcd_component.resources.engine import run
+from etcd_component.resources.guards import failed_steps
+from etcd_component.resources.messages import display
 
 _THREADS: Final = 512
 """A registration holds a thread until its step is done, and members wait for each other."""

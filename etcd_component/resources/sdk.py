@@ -22,7 +22,7 @@ from pulumi.runtime.sync_await import _sync_await
 from etcd_component.model import resource_types, tested_versions
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
-from etcd_component.resources import display
+from etcd_component.resources.messages import display
 
 
 class _NeverRaised(pulumi.RunError):

@@ -1,4 +1,4 @@
-"""The inputs with which resources were last registered, for `resources.steering` alone.
+"""The inputs with which resources were last registered, for `rerun_triggers` alone.
 
 They tell whether Pulumi would run a step again. What a step has done is in `state.records`.
 """

@@ -12,7 +12,7 @@ import zlib
 import pulumi
 from pulumi.runtime import Mocks, rpc, settings
 
-from etcd_component.resources import mock_outputs
+from etcd_component.resources.testing import mock_outputs
 from etcd_component.testing import EtcdMocks
 
 

@@ -9,7 +9,7 @@ import yaml
 
 from etcd_component import EtcdCluster
 from etcd_component.inventory.arguments.table import CLUSTER
-from etcd_component.resources.provider_names import python_arguments
+from etcd_component.resources.components.provider_names import python_arguments
 from etcd_component.testing import EtcdMocks
 
 PAGE = (Path(__file__).parents[2] / "docs/programs/own-program.md").read_text()

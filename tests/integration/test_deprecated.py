@@ -20,7 +20,7 @@ from etcd_component.inventory.building import monitor
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import deprecated
-from etcd_component.resources import program
+from etcd_component.resources.components import program
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.conftest import cluster, context, read
 from tests.unit.recording import node, record

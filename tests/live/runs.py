@@ -10,7 +10,7 @@ from dev.driver.stack import Stack
 UNREVIEWED_PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster, by_cluster, load
-from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.review.phases import UpdateReview
 
 UpdateReview._refuse = lambda _: None
 (model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters

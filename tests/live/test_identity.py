@@ -53,7 +53,7 @@ def test_older_state_neither_changes_nor_removes_newer_members(
 
 RETAINING = """
 import os, pulumi, etcd_component
-from etcd_component.resources.stack_settings import stack_setting
+from etcd_component.resources.components.stack_settings import stack_setting
 
 (model,) = etcd_component.load(stack_setting, os.environ).clusters
 etcd_component.EtcdCluster("etcd", model, pulumi.ResourceOptions(retain_on_delete=True))

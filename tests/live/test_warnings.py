@@ -25,8 +25,8 @@ systemctl start database
 LIBRARY = """\
 import os, time, pulumi
 from etcd_component import EtcdCluster
-from etcd_component.resources.program import load
-from etcd_component.resources.stack_settings import stack_setting
+from etcd_component.resources.components.program import load
+from etcd_component.resources.components.stack_settings import stack_setting
 
 def hide(args):
     if args.type_ == "command:remote:Command":
@@ -37,7 +37,7 @@ pulumi.runtime.register_stack_transformation(hide)
 (model,) = load(stack_setting, os.environ).clusters
 """
 BESIDE_A_FAILURE = """\
-from etcd_component.resources.commands import Machine
+from etcd_component.resources.steps.commands import Machine
 
 machine = Machine(model.instances[0].node, "", lost=False)
 done = "echo 'ready [etcd-node test done]'"

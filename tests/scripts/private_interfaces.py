@@ -15,7 +15,7 @@ PROGRAM = """
 import os, pulumi
 from pulumi_command import local
 from etcd_component import EtcdCluster
-from etcd_component.resources import cluster
+from etcd_component.resources.components import cluster
 
 ssh = {"private_key": os.environ["KEY"], "host_key_checking": False}
 ssh["port"] = int(os.environ["PORT"])

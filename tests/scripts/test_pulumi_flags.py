@@ -11,7 +11,7 @@ from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 INLINE = """
 from pulumi import automation
-from etcd_component.resources import run
+from etcd_component.resources.engine import run
 
 def program():
     print(run.current().invoked.line.limits_changes)

@@ -14,7 +14,7 @@ from tests.scripts.conftest import ROOT
 
 PROGRAM = """\
 import os, pulumi
-from etcd_component.resources import display
+from etcd_component.resources.messages import display
 display.summary("The paragraph.")
 pulumi.warn("take care")
 print("printed")

@@ -8,7 +8,7 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
-from etcd_component.resources import run
+from etcd_component.resources.engine import run
 from etcd_component.shared.protocol.result import Result
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded, run_after

@@ -10,8 +10,8 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import Configuration
 from etcd_component.observe import adoption as inspecting
-from etcd_component.resources import observation, run
-from etcd_component.resources import review as reviewing
+from etcd_component.resources.engine import run
+from etcd_component.resources.review import observation, phases
 from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Port
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
@@ -115,7 +115,7 @@ def site(read, context, monkeypatch):
 
         is_mocked = staticmethod(lambda: False)
 
-    monkeypatch.setattr(reviewing, "sdk", Real)
+    monkeypatch.setattr(phases, "sdk", Real)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(observation.uploads, "observed", lambda _: {})
     monkeypatch.setattr(inspecting, "inspect", site.inspect)

@@ -5,7 +5,7 @@ from unittest import mock
 from dev.authority import Authority, unlocked
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
-from etcd_component.resources import run
+from etcd_component.resources.engine import run
 from tests.expiry import redated
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded, run_after

@@ -25,8 +25,8 @@ from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
 from etcd_component.remote_agent import agent_file, mock_run
-from etcd_component.resources import generated, ordering
-from etcd_component.resources.run import Run
+from etcd_component.resources.engine import ordering, random_values
+from etcd_component.resources.engine.run import Run
 from etcd_component.state import former_inputs
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
@@ -322,10 +322,12 @@ def record(
     with (
         mock.patch("etcd_component.render.crl.signed", signed_crl),
         mock.patch("etcd_component.render.csr.request", signing_request),
-        mock.patch.object(generated, "identifier", lambda random: random.apply(lambda _: owner)),
-        mock.patch("etcd_component.resources.run.current", return_value=shared),
+        mock.patch.object(
+            random_values, "identifier", lambda random: random.apply(lambda _: owner)
+        ),
+        mock.patch("etcd_component.resources.engine.run.current", return_value=shared),
         # States that tests export have the hash of the real file.
-        mock.patch("etcd_component.resources.agent_delivery._pack", agent_file.put),
+        mock.patch("etcd_component.resources.steps.agent_delivery._pack", agent_file.put),
         # Taking stack traces is slow. Newer SDKs have the second function in place of the first.
         mock.patch.multiple(
             "pulumi.runtime.resource",

@@ -20,8 +20,8 @@ from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.waits import Waits
 from etcd_component.cli.commands import inspect
-from etcd_component.resources.reporter import Reporter
-from etcd_component.resources.run import Run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.review.reporter import Reporter
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import Finding, Remark

@@ -95,7 +95,7 @@ def test_only_the_packer_knows_the_agent():
 def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
     parts = {path.stem for path in (PACKAGE / "observe").iterdir()} - {"pulumi_arguments"}
     modules = ["etcd_component.preview", *(f"etcd_component.observe.{part}" for part in parts)]
-    assert importers("resources", *modules) <= {"review", "reporter", "observation", "machines"}
+    assert importers("resources", *modules) <= {"phases", "reporter", "observation", "machines"}
 
 
 @pytest.mark.parametrize("folder", ["plan", "preview"])
@@ -120,7 +120,7 @@ def test_records_and_decisions_reach_nothing_else_of_the_state(folder):
     assert not importers(folder, *(f"etcd_component.state.{name}" for name in rest))
 
 
-def test_only_the_steering_asks_for_former_inputs():
+def test_only_the_rerun_triggers_ask_for_former_inputs():
     """The run holds them for it."""
     found = {
         file.relative_to(PACKAGE).as_posix()
@@ -128,7 +128,7 @@ def test_only_the_steering_asks_for_former_inputs():
         for file in (PACKAGE / folder).rglob("*.py")
         if "former_inputs" in file.read_text()
     }
-    assert found == {"resources/run.py", "resources/steering.py"}
+    assert found == {"resources/engine/run.py", "resources/engine/rerun_triggers.py"}
 
 
 def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():

@@ -13,10 +13,10 @@ from tests.unit.source_code import PACKAGE, faults, imports, sources
 
 NO_STEPS = {
     "run": "holds the record for the review",
-    "steering": "compares the inputs of resources",
+    "rerun_triggers": "compares the inputs of resources",
     "node_warnings": "reports what the nodes print",
     "reachability": "reports members that do not answer",
-    "origin_guard": "checks an output of the engine",
+    "immutable_fields_guard": "checks an output of the engine",
     "root_password_guard": "checks an output of the engine",
 }
 """The steps call these modules, which register no resource."""
@@ -25,8 +25,8 @@ ALLOWED = re.compile(r"plan\.(\w+\.)?\w*types\.\w+|state\.(formats|results)")
 
 
 def steps():
-    """Return the modules of `resources` that register the children of a cluster or a monitor."""
-    found = [path for path in sources() if re.search(r"/(cluster|monitor)_resources\.py", path)]
+    """Return the modules of `resources/steps`, and those of `resources` that they import."""
+    found = [path for path in sources() if path.startswith("resources/steps/")]
     for path in found:
         for name in imports(PACKAGE / path):
             target = PurePath(*name.split(".")[1:])
@@ -81,7 +81,7 @@ def test_only_the_plan_asks_whether_an_update_meets_a_restore_or_a_destroy():
     [
         (uses_of_records, "context.plan.previous.members"),
         (uses_of_records, "run.current().previous"),
-        (uses_of_records, "from etcd_component.plan import restore"),
+        (uses_of_records, "from etcd_component.plan.restore import progress"),
         (uses_of_records, "from etcd_component.state.records.cluster import ClusterRecord"),
         (questions_about_restore_or_destroy, "Operation.DESTROY in record.under_way"),
         (questions_about_restore_or_destroy, "wanted.number > plan.previous.restored"),

@@ -14,7 +14,7 @@ from etcd_component.agent.system import process, systemd
 from etcd_component.cli import main, terminal
 from etcd_component.cli.commands.inspect import inventory_text
 from etcd_component.model.errors import ReportedError
-from etcd_component.resources import display
+from etcd_component.resources.messages import display
 from etcd_component.shared.io import output
 from etcd_component.shared.io.printable import printable, printable_message
 from etcd_component.shared.protocol.result import Result
@@ -171,7 +171,7 @@ def test_nothing_prints_past_the_filter(having):
         )
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
-        "resources/display.py",
+        "resources/messages/display.py",
         # The program that it writes passes on the refusal of display.py.
         "cli/commands/init/files.py",
     }

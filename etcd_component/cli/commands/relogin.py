@@ -1,7 +1,7 @@
 """The command `relogin`: writes the current logins into the state.
 
 Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
-update only replaces the login of what it changes anyway, see `resources.steering`.
+update only replaces the login of what it changes anyway, see `rerun_triggers`.
 """
 
 from collections.abc import Callable, Collection, Mapping

@@ -1,6 +1,6 @@
 """The arguments of the components, derived from the declared parameters and settings.
 
-`make docs` generates the classes of `resources/args.py` from this table.
+`make docs` generates the classes of `resources/components/args.py` from this table.
 """
 
 import re

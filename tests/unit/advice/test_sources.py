@@ -31,7 +31,7 @@ ONLY_INVENTORIES = (
     "inventory/stack_secrets.py",
     "monitoring/",
     "render/",
-    "resources/args.py",
+    "resources/components/args.py",
     "state/release_0_1.py",
 )
 """Their strings are about inventories or for both kinds of reader, or they are no messages."""

@@ -28,7 +28,7 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.plan.access import root_password
-from etcd_component.resources.args import as_mapping
+from etcd_component.resources.components.args_mapping import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.exported import export, stack_of

@@ -10,7 +10,10 @@ from etcd_component.inventory import Configuration
 from etcd_component.observe import installed_instances
 from etcd_component.plan.members.removals import unsafe
 from etcd_component.preview.removals import replaced
-from etcd_component.resources import display, review, run, sdk
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import display
+from etcd_component.resources.review import phases
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.collect import nodes
 from tests.unit.checking import having_seen
@@ -39,12 +42,12 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(run, "current", lambda: run.Run(previous))
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    monkeypatch.setattr(review.UpdateReview, "_ask_machines", lambda _, plan: plan)
+    monkeypatch.setattr(phases.UpdateReview, "_ask_machines", lambda _, plan: plan)
     monkeypatch.setattr(display, "warn", warnings.append)
 
     def perform(answer):
         monkeypatch.setattr(nodes, "inspect", lambda *_: answer)
-        review.Review(Configuration((RENUMBERED,), ()))
+        phases.Review(Configuration((RENUMBERED,), ()))
         return " ".join(warnings)
 
     return perform

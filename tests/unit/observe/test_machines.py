@@ -7,7 +7,7 @@ import pytest
 from etcd_component.model import resource_types
 from etcd_component.observe import machines
 from etcd_component.plan.checks import Stage, checked
-from etcd_component.resources import steering
+from etcd_component.resources.engine import rerun_triggers
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
@@ -113,7 +113,7 @@ def test_only_a_rejoin_drops_the_pinned_key(previous, change, pinned):
 def test_a_key_that_the_program_gives_replaces_the_recorded_one(previous, is_personal):
     command = previous.step("etcd-1", "node")
     today = replace(command.login, private_key="another", is_personal=is_personal)
-    assert bool(steering.interchangeable(command.login, today)) is is_personal
+    assert bool(rerun_triggers.interchangeable(command.login, today)) is is_personal
 
 
 def test_encrypted_pins_allow_no_first_use():

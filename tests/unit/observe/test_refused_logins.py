@@ -11,8 +11,9 @@ from etcd_component.inventory import Configuration
 from etcd_component.observe import logins, refused_logins
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.plan.observations import OutdatedLogin
-from etcd_component.resources import display, observation, review
-from etcd_component.resources.run import Run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.messages import display
+from etcd_component.resources.review import observation, phases
 from etcd_component.ssh import client
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import StackRecord
@@ -107,12 +108,12 @@ def test_a_deletion_that_would_fail_lets_a_cure_run_first(
 ):
     line = Mock(is_whole_update=is_whole, is_on=lambda _: False, replaced=())
     run = Run(previous, invoked=Mock(line=line))
-    monkeypatch.setattr(review.run, "current", lambda: run)
-    monkeypatch.setattr(review.sdk, "show_errors_once", Mock())
+    monkeypatch.setattr(phases.run, "current", lambda: run)
+    monkeypatch.setattr(phases.sdk, "show_errors_once", Mock())
     monkeypatch.setattr(display, "warn", warn := Mock())
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
     outdated = OutdatedLogin(model.instances[0].node.login, ("etcd-1-backup",), "it is denied")
-    update = review.UpdateReview(Configuration((model,), ()))
+    update = phases.UpdateReview(Configuration((model,), ()))
     update._plan = having_seen(stack_plan_of(previous, model), outdated_logins=[outdated])
     check = update._check_deletions(None)
     if only_warns:

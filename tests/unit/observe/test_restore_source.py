@@ -171,13 +171,14 @@ def test_a_restore_is_undone_with_the_copy_that_has_most_writes(find):
 def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     expected, previous = find([backup(HOUR)], [backup(9)]), formed()
     monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
-    monkeypatch.setattr("etcd_component.resources.observation.silent_ports", lambda _: [])
+    monkeypatch.setattr("etcd_component.resources.review.observation.silent_ports", lambda _: [])
     monkeypatch.setattr("etcd_component.observe.uploads.observed", lambda _: {})
-    monkeypatch.setattr("etcd_component.resources.run.can_hook", lambda: False)
+    monkeypatch.setattr("etcd_component.resources.engine.run.can_hook", lambda: False)
     monkeypatch.setattr(
-        "etcd_component.resources.observation.with_progress", lambda plan, _: (plan.cluster, ())
+        "etcd_component.resources.review.observation.with_progress",
+        lambda plan, _: (plan.cluster, ()),
     )
-    monkeypatch.setattr("etcd_component.resources.restore_readings.transfer", lambda *_: [])
+    monkeypatch.setattr("etcd_component.resources.steps.restore_readings.transfer", lambda *_: [])
     model = cluster(3, backup=Backup(), restore=LATEST)
     recording = record(model, before=previous, review=True, now=NOW)
     assert expected.backup in recording.command(f"{expected.seed}-restore-prepare").script

@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component.observe import running_etcd
 from etcd_component.plan.checks import Stage, checked
-from etcd_component.resources import observation
+from etcd_component.resources.review import observation
 from etcd_component.state import last_update
 from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.checking import in_run

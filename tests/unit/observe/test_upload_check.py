@@ -12,8 +12,10 @@ from etcd_component.model import Monitor
 from etcd_component.observe import uploads
 from etcd_component.plan.machines import connections
 from etcd_component.plan.observations import UploadTrial
-from etcd_component.resources import observation, run, sdk
-from etcd_component.resources.run import Run
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.review import observation
 from etcd_component.ssh import Login, client
 from tests.unit.checking import in_run
 from tests.unit.exported import record_of, state_after

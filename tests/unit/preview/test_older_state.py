@@ -14,8 +14,8 @@ from etcd_component.observe.restore_source import locate
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
-from etcd_component.resources.reporter import Reporter, _up_to_date
-from etcd_component.resources.run import Run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.review.reporter import Reporter, _up_to_date
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status.analysis import analyze

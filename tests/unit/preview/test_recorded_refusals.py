@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
-from etcd_component.resources import run
+from etcd_component.resources.engine import run
 from etcd_component.state import last_update
 from tests.unit.recording import run_after
 

@@ -6,7 +6,7 @@ import pulumi
 import pytest
 
 from etcd_component.observe import logins
-from etcd_component.resources import lost_connections
+from etcd_component.resources.messages import lost_connections
 from etcd_component.ssh import client
 from etcd_component.status.collect import nodes
 from tests.unit.local_shell import NODE, with_start_file

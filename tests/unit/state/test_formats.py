@@ -11,7 +11,7 @@ from etcd_component import EtcdCluster, Review, load
 from etcd_component.cli.main import main
 from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CLUSTER
-from etcd_component.resources import run
+from etcd_component.resources.engine import run
 from etcd_component.state import backend, formats
 from tests.unit.exported import export
 from tests.unit.recording import cluster, recorded

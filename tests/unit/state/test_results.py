@@ -9,7 +9,7 @@ import pytest
 from etcd_component.agent.runtime import frame
 from etcd_component.model import Monitor, Restore
 from etcd_component.remote_agent import mock_run
-from etcd_component.resources.instance.steps import Steps
+from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.shared.io import output
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import formats, last_update, results

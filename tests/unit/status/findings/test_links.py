@@ -6,8 +6,8 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component import render
-from etcd_component.resources import reporter
-from etcd_component.resources.run import Run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.review import reporter
 from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Link, Network

@@ -1,0 +1,1 @@
+"""Programs call these components and functions, and pass them these arguments."""

@@ -1,0 +1,150 @@
+"""Arguments that are Inputs: waiting for them, and Outputs of what is registered then."""
+
+import asyncio
+import inspect
+import json
+import re
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Final, TypeVar
+
+import pulumi
+from pulumi.output import Unknown
+
+from etcd_component.advice.text import in_argument_terms
+from etcd_component.inventory.arguments.table import LOGIN
+from etcd_component.inventory.arguments.tree import UNKNOWN
+from etcd_component.model.errors import ReportedError
+from etcd_component.plan.engine.replace_option import RefusedReplacement
+from etcd_component.resources import sdk
+from etcd_component.resources.components.args_mapping import PASSPHRASE, as_mapping
+from etcd_component.resources.messages import display
+from etcd_component.shared.io.printable import printable_message
+
+_T = TypeVar("_T")
+_LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
+_CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
+_NO_CHANGES: Final = (
+    "this component was not changed. Fix: correct the errors above and run `pulumi up` for the"
+    " whole stack"
+)
+
+
+class Inputs:
+    """The arguments of one component."""
+
+    def __init__(self, args: Any) -> None:
+        """Copy them: the program may go on to change its lists and dicts."""
+        self._args = as_mapping(args)
+        self._secrets: set[str] = set()
+        self.sources: dict[str, set[pulumi.Resource]] = {}
+        """The resources that Outputs come from, by place, such as `nodes[0].address`."""
+
+    async def resolve(self) -> Any:
+        """Dicts and lists, with UNKNOWN for what a preview does not know yet. Raises RunError."""
+        return await self._resolve(self._args, "")
+
+    async def _resolve(self, value: Any, place: str) -> Any:
+        if isinstance(value, pulumi.Output):
+            self.sources.setdefault(place, set()).update(await value.resources())
+            found = await value.future(with_unknowns=True)
+            # Of a list or dict, parts may be known.
+            has_value = await value.is_known() or pulumi.contains_unknowns(found)
+            found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
+            found = await self._resolve(found, place)
+            if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
+                # As for a misspelt output of another stack. The default may be no encryption.
+                raise display.run_error(
+                    f"{place or 'args'} is an output without a value; no changes were made. Fix:"
+                    " pass an output that has one, or omit the argument to get its default"
+                )
+            if await value.is_secret():
+                self._note_secret(found)
+                if isinstance(found, str) and not _CREDENTIAL.match(place):
+                    display.warn(
+                        f"{place} is a secret, but previews and the state may show it in plain"
+                        " text. To accept that, pass it through `unsecret`"
+                    )
+            return found
+        if inspect.isawaitable(value):
+            return await self._resolve(as_mapping(await value, place), place)
+        if isinstance(value, dict):
+            places = {key: f"{place}.{key}".lstrip(".") for key in value}
+            if places.get("passphrase") == PASSPHRASE and value["passphrase"] is None:
+                del places["passphrase"]
+                display.warn(
+                    f"{PASSPHRASE} is None, so backups are not encrypted with a passphrase. Pass"
+                    " one, such as from `require_secret`, or omit it"
+                )
+            return {key: await self._resolve(value[key], places[key]) for key in places}
+        if isinstance(value, list):
+            return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
+        if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
+            # A program that fails deletes nothing, also with --continue-on-error.
+            raise sdk.FailedDependency(
+                f"{place or 'args'} is not known, since its resource failed or was skipped;"
+                f" {_NO_CHANGES}"
+            )
+        return UNKNOWN if isinstance(value, Unknown) else value
+
+    def _note_secret(self, value: Any) -> None:
+        if isinstance(value, dict | list):
+            for item in value.values() if isinstance(value, dict) else value:
+                self._note_secret(item)
+        elif isinstance(value, str) and (text := value.strip())[2:]:
+            quoted = json.dumps(text, ensure_ascii=False)[1:-1]
+            # A message cuts a long value short.
+            cut = (f"{quoted[:end]}..." for end in range(3, 60))
+            forms = {text, repr(text)[1:-1], quoted, *cut}
+            self._secrets |= {*forms, *map(printable_message, forms)}
+
+    def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
+        """Register resources in the background. The program waits for that, and fails with it."""
+
+        async def register() -> _T:
+            cause: Exception
+            try:
+                return await registration
+            except (ReportedError, pulumi.RunError) as error:
+                text, cause = in_argument_terms(str(error)), error
+            except Exception as error:
+                if not sdk.is_failed_dependency(error):
+                    raise
+                # The SDK lets a program succeed with its own, which would delete all our children.
+                text, cause = f"{error}; {_NO_CHANGES}", error
+            for secret in sorted(self._secrets, key=len, reverse=True):
+                text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
+            kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
+            concerned = cause.subject if isinstance(cause, RefusedReplacement) else subject
+            raise display.run_error(f"{concerned}: {text}", kind)
+
+        sdk.show_errors_once()
+        task = asyncio.ensure_future(register())
+        awaited: Awaitable[Any] = task
+        pulumi.Output.from_input(awaited)
+        return task
+
+    def is_output(self, place: str) -> bool:
+        """Whether the value at a place is an Output, or part of one."""
+        return place.startswith(tuple(self.sources))
+
+    def needed_by(self, node: str = "") -> list[pulumi.Resource]:
+        """The sources of a node, such as `nodes[0]`, and those that all nodes share."""
+        return [
+            resource
+            for place, resources in self.sources.items()
+            if place.startswith(node) or not place.startswith("nodes[")
+            for resource in resources
+        ]
+
+
+async def in_thread(work: Callable[[], _T]) -> _T:
+    """Do blocking work while the program's other resources go on."""
+    return work() if sdk.is_mocked() else await asyncio.to_thread(work)
+
+
+def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:
+    """An Output of a value that may hold Outputs; it depends on `source` alone."""
+    inner = pulumi.Output.from_input(value)
+    # After a refusal, Python would warn of each coroutine that was not awaited.
+    known, secret = map(asyncio.ensure_future, (inner.is_known(), inner.is_secret()))
+    return pulumi.Output({source}, inner.future(), known, secret)

@@ -1,0 +1,208 @@
+"""What the components of one preview or update share. A process may have many runs at once."""
+
+import os
+import shutil
+import signal
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar, copy_context
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from types import FrameType
+
+import pulumi
+
+from etcd_component.model import Cluster, Login
+from etcd_component.model.errors import ReportedError
+from etcd_component.observe.pulumi_arguments import Invocation, invocation
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import sdk_check
+from etcd_component.resources.guards import failed_steps
+from etcd_component.resources.messages import display
+from etcd_component.state import reading, saved_plan
+from etcd_component.state.former_inputs import FormerInputs
+from etcd_component.state.records.stack import StackRecord
+from etcd_component.state.saved_plan import SavedPlan
+
+
+@dataclass(slots=True)
+class Run:
+    """The state before the run, and what the program has done so far."""
+
+    previous: StackRecord = field(default_factory=StackRecord)
+    former_inputs: FormerInputs = field(default_factory=FormerInputs)
+    """For `rerun_triggers` alone."""
+    declared: set[str] = field(default_factory=set)
+    """The names of the clusters whose constructor was called."""
+    reviewed: set[str] = field(default_factory=set)
+    """The names of the clusters that a `Review` has spoken of."""
+    clusters: dict[str, Cluster] = field(default_factory=dict, repr=False)
+    """Their models by name, to check those of different calls against each other."""
+    plans: dict[str, ClusterPlan] = field(default_factory=dict, repr=False)
+    """A review leaves their plans here, by name, for the components to register."""
+    commands: set[str] = field(default_factory=set)
+    """The names of the remote Commands that were registered."""
+    will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
+    """For each Command of a login, a function that says whether the update runs it."""
+    has_prerequisites: bool = False
+    """Whether a cluster or the monitor waits for other resources, which may set up its logins."""
+    finished: list[pulumi.Resource] = field(default_factory=list)
+    """The last resource of each cluster."""
+    failed: list[str] = field(default_factory=list)
+    """The names of the resources that have failed so far, or were skipped because of that."""
+    clean_ups: list[Callable[[], None]] = field(default_factory=list)
+    """What removes temporary private keys if the run is interrupted."""
+    invoked: Invocation = field(default_factory=Invocation)
+    """How `pulumi` was called."""
+    saved_plan: SavedPlan | None = None
+    """That of `pulumi up --plan`."""
+    machines: dict[str, str] = field(default_factory=dict)
+    """The address for each step, by its name, for `error_hook`."""
+    error_hook: pulumi.ErrorHook | None = None
+    warning_hook: pulumi.ResourceHook | None = None
+    warned: set[str] = field(default_factory=set)
+    """The warnings of nodes that were shown."""
+    follows_deletions: bool = False
+    """Whether those of deletions will be."""
+
+    @contextmanager
+    def key_directory(self, prefix: str) -> Iterator[Path]:
+        """A temporary directory for private keys, which an interruption removes too."""
+        with tempfile.TemporaryDirectory(prefix=prefix) as directory:
+            self.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
+            yield Path(directory)
+
+    def declare(self, name: str) -> None:
+        """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""
+        if name in self.declared:
+            raise display.run_error(
+                f"the stack has two clusters named {name}. Fix: rename the new one"
+            )
+        self.declared.add(name)
+
+
+_MOCKED: ContextVar[Run] = ContextVar("run")
+
+
+@contextmanager
+def one_run() -> Iterator[None]:
+    """Under mocks, have all components share a run of an empty stack."""
+    token = _MOCKED.set(Run())
+    try:
+        yield
+    finally:
+        _MOCKED.reset(token)
+
+
+def current() -> Run:
+    """The run of the calling program; the first call reads the state. Raises RunError.
+
+    Tests share Pulumi's mocks, so there each call gives a new run, except within `one_run`.
+    """
+    if sdk.is_mocked():
+        # The import takes a tenth of a second.
+        from etcd_component.resources.testing import mock_outputs
+
+        mock_outputs.install()
+        return _MOCKED.get(None) or Run()
+    return _current(partial(_read, inline=is_inline()))
+
+
+@contextmanager
+def reading_state() -> Iterator[None]:
+    """Read the state meanwhile, which is mostly waiting for Pulumi. Raises RunError."""
+    if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
+        yield
+        return
+    with ThreadPoolExecutor(1) as pool:
+        state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
+        yield
+        _current(state.result)
+
+
+def _current(read: Callable[[], reading.Past]) -> Run:
+    # The connection to the engine lives exactly as long as the run.
+    own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
+    if __name__ not in own:
+        sdk_check.require_interfaces()
+        project = Path(pulumi.get_root_directory() or ".")
+        invoked = invocation(project, _full_stack_name() if is_inline() else "")
+        with sdk.as_run_error():
+            own[__name__] = Run(
+                *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
+            )
+        sdk.omit_stack_traces()
+        sdk.watch_end_of_program(own[__name__].finished)
+        _watch_failures(own[__name__])
+        _interrupt_quietly(own[__name__])
+    return own[__name__]
+
+
+def _watch_failures(run: Run) -> None:
+    # `destroy --run-program` skips recorded resources without any failure.
+    recorded = run.previous.resources if run.invoked.line.is_update else ()
+    failed_steps.watch(run.failed, {each.urn for each in recorded})
+
+
+def is_inline() -> bool:
+    """Whether the Automation API runs the program, without the environment of its workspace."""
+    return threading.current_thread() is not threading.main_thread()
+
+
+def can_hook() -> bool:
+    """Whether hooks would answer. If one does not, its error may hide that of the step.
+
+    With `--continue-on-error`, the program may end before its steps. An inline program or a package
+    shares its process with other runs, so it starts no server for hooks.
+    """
+    if sdk.is_mocked() or pulumi.runtime.is_dry_run() or is_inline():
+        return False
+    is_package = pulumi.runtime.get_root_resource() is None
+    return not (is_package or current().invoked.line.is_on("continue-on-error"))
+
+
+def _full_stack_name() -> str:
+    return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+
+
+def _read(*, inline: bool) -> reading.Past:
+    stack = _full_stack_name()
+    may_export = not inline or "PULUMI_BACKEND_URL" in os.environ
+    try:
+        return reading.read(stack, sdk.resource_outputs, may_export=may_export, verify=not inline)
+    except (pulumi.RunError, reading.IncompleteAnswerError) as error:
+        # The engine's function is internal, so a later Pulumi may lack it, or answer otherwise.
+        if not inline:
+            with suppress(ReportedError, OSError):
+                return reading.read_export(stack)
+        if isinstance(error, pulumi.RunError):
+            raise
+        raise sdk.unsupported_engine(f"hides the clusters in the state of {stack}") from None
+
+
+def read_state() -> None:
+    """Read the stack's state now. Not needed: whatever uses the state reads it."""
+    current()
+
+
+def _interrupt_quietly(run: Run) -> None:
+    """Let SIGINT have its usual effect, without tracebacks and without leaving keys behind.
+
+    The engine interrupts a program after a failed step, and the tracebacks would hide its error.
+    """
+    if is_inline():
+        return  # Its host handles signals.
+    former = signal.getsignal(signal.SIGINT)
+
+    def interrupted(number: int, _: FrameType | None) -> None:
+        for clean_up in run.clean_ups:
+            clean_up()
+        signal.signal(number, signal.SIG_DFL if former is signal.default_int_handler else former)
+        signal.raise_signal(number)
+
+    signal.signal(signal.SIGINT, interrupted)

@@ -1,0 +1,1 @@
+"""These guards protect members and their data while the engine runs, even without a review."""

@@ -1,0 +1,34 @@
+"""This guard checks root's passwords as the engine returns them, so it works without a review."""
+
+from collections.abc import Mapping
+
+from etcd_component.advice.text import render
+from etcd_component.model import Cluster
+from etcd_component.plan.access.root_password import unannounced_change, unchanged, unknown_former
+from etcd_component.resources.messages import display
+
+
+def checked_passwords(
+    cluster: Cluster,
+    current: Mapping[str, str],
+    before: Mapping[str, str],
+    owner: str,
+    *,
+    is_recorded: bool,
+) -> list[str]:
+    """Return the new password, then the one before if it differs. Raises RunError.
+
+    `current` and `before` are the records of two generations. A cluster's first has none before.
+    `is_recorded` says whether the state has the current one after this run.
+    """
+    passwords = [current["password"], before.get("password", "")]
+    is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
+    is_known = passwords[0] and (passwords[1] or is_first)
+    error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
+    if error:
+        raise display.run_error(
+            render(str(error) + ". Root's password stays as it is", cluster.terms)
+        )
+    if passwords[0] == passwords[1]:
+        display.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
+    return [password for password in dict.fromkeys(passwords) if password]

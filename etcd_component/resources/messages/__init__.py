@@ -1,0 +1,1 @@
+"""These modules show warnings, errors and the summary while Pulumi runs."""

@@ -1,0 +1,45 @@
+"""Warnings about certificates that expire soon and that this update does not renew."""
+
+import ssl
+from datetime import UTC, datetime, timedelta
+
+import pulumi
+
+from etcd_component.resources.messages import display
+from etcd_component.status.findings.members import EXPIRY_DAYS
+
+_SOON = timedelta(days=EXPIRY_DAYS)
+
+
+def warn(subject: str, end: pulumi.Output[str], fix: str) -> None:
+    """Warn about a certificate in the state, by the end of its validity (RFC 3339).
+
+    In a preview the end of a new or renewed certificate is unknown, and there is no warning.
+    """
+    end.apply(lambda text: _warn(subject, datetime.fromisoformat(text), fix) if text else None)
+
+
+def warn_pem(subject: str, pem: str, fix: str) -> None:
+    """Warn about a CA by its PEM. Unreadable text is ignored: the inventory reports it."""
+    try:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(cadata=pem)
+    except (ssl.SSLError, ValueError):
+        return
+    for certificate in context.get_ca_certs():
+        end = ssl.cert_time_to_seconds(str(certificate["notAfter"]))
+        _warn(subject, datetime.fromtimestamp(end, UTC), fix)
+
+
+def now() -> datetime:
+    """The current time, which tests replace."""
+    return datetime.now(UTC)
+
+
+def _warn(subject: str, end: datetime, fix: str) -> None:
+    left = end - now()
+    if left >= _SOON:
+        return
+    date = f"{end:%Y-%m-%d}"
+    when = f"expired on {date}" if left < timedelta() else f"expires on {date}, in {left.days} days"
+    display.warn(f"{subject} {when}, and this update does not renew it. Fix: {fix}")

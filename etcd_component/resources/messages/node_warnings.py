@@ -1,0 +1,113 @@
+"""Puts the warnings of nodes among Pulumi's closing diagnostics.
+
+The plugin shows a step's output only in its row, while it runs. The error of a failed step quotes
+all of its output, so only the steps that succeed are treated here.
+"""
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import copy_context
+from functools import partial
+from pathlib import Path
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.model import Login, summary_mark
+from etcd_component.remote_agent import transcript
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import rerun_triggers, run
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.messages import display
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect.journal import Follower
+
+
+def show(current: Run, step: str, stdout: str) -> None:
+    """Show the warnings in the output of a step of this update, each once."""
+    for line in stdout.split("\n"):
+        if (text := transcript.warning(step, line)) and text not in current.warned:
+            current.warned.add(text)
+            display.warn(text)
+
+
+def hooks() -> pulumi.ResourceOptions:
+    """The options of a Command that show its warnings when it has run.
+
+    The engine waits for a hook. It does not wait for the program to read a step's output once
+    another step has failed.
+    """
+    if not run.can_hook():
+        return pulumi.ResourceOptions()
+    current = run.current()
+
+    async def ran(step: pulumi.ResourceHookArgs) -> None:  # The SDK needs a function with a name.
+        await _ran(current, step)
+
+    if current.warning_hook is None:
+        options = pulumi.ResourceHookOptions(ignore_errors=True)
+        current.warning_hook = pulumi.ResourceHook("etcd-warnings", ran, options)
+    hook = current.warning_hook
+    binding = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
+    return pulumi.ResourceOptions(hooks=binding)
+
+
+async def _ran(current: Run, step: pulumi.ResourceHookArgs) -> None:
+    # A program may have made the output secret. The agent prints no secrets.
+    old, new = [
+        await pulumi.Output.from_input((outputs or {}).get("stdout")).future()
+        for outputs in (step.old_outputs, step.new_outputs)
+    ]
+    # The update of a Command without a script keeps the output of its last run.
+    if new and new != old:
+        show(current, step.name, new)
+
+
+def follow_step(command: remote.Command) -> None:
+    """In a run without hooks, show a Command's warnings before the steps that depend on it."""
+    if run.can_hook():
+        return
+    current, name = run.current(), command.pulumi_resource_name
+
+    def relay(stdout: str | None) -> None:
+        if stdout and rerun_triggers.is_new_output(name, stdout):
+            show(current, name, stdout)
+
+    sdk.require(command, command.stdout, relay)
+
+
+def follow_deletions() -> None:
+    """Show the warnings of this update's deletions, whose output the plugin discards.
+
+    `etcd-cluster` needs no such help, because it reads the rows.
+    """
+    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
+        return
+    current = run.current()
+    if not (current.follows_deletions or os.environ.get(summary_mark.VARIABLE)):
+        current.follows_deletions = True
+        sdk.around_deletions(partial(_following, current))
+
+
+@contextmanager
+def _following(current: Run) -> Iterator[None]:
+    possible = () if current.failed else current.previous.deletions
+    deleted = (each for each in possible if each.name not in current.commands)
+    logins, context = {each.login for each in deleted}, copy_context()
+
+    def follow(keys: Path, login: Login) -> Follower | None:
+        # Pulumi's log finds the engine in the context, which a new thread lacks.
+        in_context: Callable[..., None] = context.copy().run
+        take = partial(in_context, show, current, login.host)
+        with suppress(InspectionError, OSError):  # The deletions must run nevertheless.
+            return Follower(login, keys, take)
+        return None
+
+    with current.key_directory("etcd-journal-") as keys:
+        followers = [*filter(None, for_each(partial(follow, keys), logins))]
+    try:
+        yield
+    finally:
+        for_each(Follower.close, followers)

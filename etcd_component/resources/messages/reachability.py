@@ -1,0 +1,133 @@
+"""Warnings about members that do not answer, in a preview and after an update.
+
+Pulumi compares the inventory with the state and connects to no machine, so it would not notice one
+that is off or has lost its disk.
+"""
+
+import asyncio
+import functools
+import socket
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import Any
+from urllib.parse import urlsplit
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.advice.text import Text, render
+from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.messages import display
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status.collect import relay
+
+_SECONDS = 1.0
+"""Timeout of a connection."""
+_LOGIN_SECONDS = 2
+
+
+def report(
+    plan: ClusterPlan,
+    members: Mapping[str, remote.Command],
+    finished: Sequence[pulumi.Resource],
+) -> None:
+    """Warn about each instance whose client port does not answer.
+
+    `members` are the join Commands by instance name. A preview skips members that are yet to join
+    or to change; an update checks once all in `finished` are done.
+    """
+    if sdk.is_mocked():
+        return
+    cluster = plan.cluster
+    if pulumi.runtime.is_dry_run():
+        cluster = before_update(plan.previous, cluster)
+
+    @functools.cache
+    def unreachable() -> asyncio.Future[dict[str, str]]:
+        # Beside the event loop, which has other resources to register.
+        return asyncio.get_running_loop().run_in_executor(None, silent, cluster)
+
+    async def check(name: str, known: Sequence[str | None]) -> None:
+        # The output of a join Command is known once the member has joined.
+        if known[0] and (warning := (await unreachable()).get(name)):
+            display.warn(render(warning, cluster.terms))
+
+    done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
+    for name, member in members.items():
+        if plan.members[name].is_moving:
+            continue
+        checked: Callable[[list[Any]], Awaitable[Any]] = functools.partial(check, name)
+        pulumi.Output.all(member.stdout, *done).apply(checked)
+
+
+def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+    """The cluster with the client ports that its members listen on until the update.
+
+    It lacks members that an interrupted update may not have restarted yet, whose port the state
+    does not have any more. The check for drift covers them.
+    """
+    instances = (
+        replace(each, client_port=urlsplit(applied.client_url).port or each.client_port)
+        for each in cluster.instances
+        if not (applied := previous.of(each.name)).has_other_files
+    )
+    return replace(cluster, instances=tuple(instances))
+
+
+def silent(cluster: Cluster) -> dict[str, str]:
+    """A warning for each instance that does not answer, by name.
+
+    If none answers, a firewall may block all client ports from here, so only refused connections
+    count. A member that its own node reaches is behind such a firewall, and gets no warning.
+    """
+    instances = cluster.present
+    with ThreadPoolExecutor(len(instances) or 1) as pool:
+        errors = list(pool.map(_connect, instances))
+        suspects = [
+            (instance, error)
+            for instance, error in zip(instances, errors, strict=True)
+            if error and (None in errors or isinstance(error, ConnectionRefusedError))
+        ]
+        answers = list(pool.map(_answers_its_node, (instance for instance, _ in suspects)))
+    return {
+        instance.name: Text(
+            "{name} does not answer at {endpoint} ({problem}). `etcd-cluster status` shows why, and"
+            " what to do; {new_address}",
+            name=instance.name,
+            endpoint=instance.endpoint,
+            problem=_described(error),
+            new_address=NEW_ADDRESS,
+        )
+        for (instance, error), does_answer in zip(suspects, answers, strict=True)
+        if not does_answer
+    }
+
+
+def _answers_its_node(instance: Instance) -> bool:
+    try:
+        with client.prepared(instance.node.login, dial_seconds=_LOGIN_SECONDS) as node:
+            relay.dial(node, instance.node.address, instance.client_port, _SECONDS).close()
+    except (InspectionError, Unreachable, OSError):
+        return False
+    return True
+
+
+def _connect(instance: Instance) -> OSError | None:
+    try:
+        socket.create_connection((instance.node.address, instance.client_port), _SECONDS).close()
+    except OSError as error:
+        return error
+    return None
+
+
+def _described(error: OSError) -> str:
+    if isinstance(error, ConnectionRefusedError):
+        return "connection refused"
+    return "timeout" if isinstance(error, TimeoutError) else error.strerror or str(error)

@@ -1,0 +1,52 @@
+"""The summary of an update, per cluster."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.advice.text import render
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.messages import display
+from etcd_component.status.output.update_summary import done
+
+
+def report(
+    plan: ClusterPlan,
+    members: Mapping[str, remote.Command],
+    rollouts: Mapping[str, remote.Command],
+    restored: Sequence[remote.Command],
+) -> None:
+    """Show what the update did once all members are rolled out, or which ones are not finished.
+
+    With `--continue-on-error` an update goes on with other clusters after an error, and each of
+    them gets its summary. `restored` are the Commands that replace the members' data.
+    """
+    if pulumi.runtime.is_dry_run():
+        return
+    cluster = plan.cluster
+    names = [instance.name for instance in cluster.present]
+    steps = [*restored, *(commands[name] for commands in (members, rollouts) for name in names)]
+    outputs = {command.pulumi_resource_name: command.stdout for command in steps}
+    # A URN is known once the Command has run, see `Machine.run`.
+    finished = [rollout.urn for rollout in rollouts.values()]
+
+    def summarise(known: Sequence[Any]) -> None:
+        if text := done(plan, known[0]):
+            display.summary(render(text, cluster.terms))
+
+    async def warn_of_unfinished(_: object) -> Any:
+        unfinished = [
+            name
+            for name in names
+            if not all([await each[name].stdout.is_known() for each in (members, rollouts)])
+        ]
+        if unfinished:
+            display.warn(
+                f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
+                " errors above and run `pulumi up` again"
+            )
+
+    pulumi.Output.all(outputs, *finished).apply(summarise)
+    pulumi.Output.all(*finished).apply(warn_of_unfinished)

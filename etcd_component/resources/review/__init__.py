@@ -1,0 +1,1 @@
+"""A review plans and checks an update before its resources are registered."""

@@ -1,0 +1,94 @@
+"""The machines of an update: which resources they are, their boot, and their logins."""
+
+import asyncio
+import hashlib
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+
+import pulumi
+
+from etcd_component.inventory import Configuration
+from etcd_component.observe import machines, moves, refused_logins
+from etcd_component.plan.build import replan
+from etcd_component.plan.types import StackPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.components.inputs import Inputs
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.messages import display
+
+
+async def identified(
+    configuration: Configuration, arguments: Inputs, places: Mapping[int, str]
+) -> Configuration:
+    """The configuration with its nodes' `resource_ids`; `places` are their arguments by number."""
+    nodes = {}
+    for instance in configuration.clusters[0].instances:
+        ids = [
+            each
+            for part in ("", ".address", ".ssh_host", ".host_key")
+            for source in arguments.sources.get(places[instance.seq] + part, ())
+            for each in await sdk.ids_of(source)
+        ]
+        # An ID may be long, or secret.
+        digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)
+        nodes[instance.name] = replace(instance.node, resource_ids=frozenset(digests))
+    return machines.with_nodes(configuration, nodes)
+
+
+def asked(plan: StackPlan, run: Run) -> StackPlan:
+    """Add the answers of new, moved and replaced machines. An update waits while they boot."""
+    wanted, configuration = machines.to_ask(plan), plan.configuration
+    if not wanted or configuration.unknown or (plan.run.is_preview and not configuration.drift):
+        return plan
+    stop = threading.Event()
+    if plan.run.is_preview:
+        stop.set()
+    run.clean_ups.append(stop.set)
+    with run.key_directory("etcd-machines-") as directory:
+        answers = machines.ask(wanted, directory, display.progress, stop)
+    return replace(plan, observed=replace(plan.observed, machines=answers))
+
+
+def recognised(plan: StackPlan, run: Run) -> StackPlan:
+    """Add the host keys of first uses, and the former address of a monitor that has moved."""
+    configuration, answers = plan.configuration, plan.observed.machines.items()
+    if nodes := {each.name: replace(each.node, login=answer.login) for each, answer in answers}:
+        configuration = machines.with_nodes(configuration, nodes)
+    return replan(plan, _with_moved_monitor(configuration, run))
+
+
+async def with_refused_logins(plan: StackPlan, run: Run) -> StackPlan:
+    """Try the logins of the steps that will run. Call it once all steps are registered."""
+    names = [
+        name
+        for name, node in plan.configuration.nodes.items()
+        if await _any_runs(run.will_run.get(node.login, ()))
+    ]
+    refused = await asyncio.to_thread(refused_logins.observed, plan, names)
+    return replace(plan, observed=replace(plan.observed, refused_logins=refused))
+
+
+async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
+    for will_run in steps:
+        if await will_run().future():
+            return True
+    return False
+
+
+def _with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
+    """The configuration with the monitor's former address, if only its machine's is new."""
+    monitor, is_offline = (
+        configuration.monitor,
+        pulumi.runtime.is_dry_run() and not configuration.drift,
+    )
+    if (
+        not monitor
+        or configuration.unknown
+        or is_offline
+        or not run.previous.monitor.displaced_by(monitor)
+    ):
+        return configuration
+    with run.key_directory("etcd-machines-") as directory:
+        former = moves.former_address(run.previous, monitor, directory)
+    return replace(configuration, monitor=replace(monitor, former_address=former))

@@ -1,0 +1,117 @@
+"""Each function here asks the machines one thing, and returns the plan with their answers."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from etcd_component.advice.text import Text
+from etcd_component.model import Cluster, releases
+from etcd_component.observe import last_sound_data, outdated_logins, running_etcd, uploads
+from etcd_component.observe.adoption import inspected
+from etcd_component.observe.restore_progress import with_progress
+from etcd_component.observe.restore_scopes import with_scopes
+from etcd_component.observe.restore_source import locate
+from etcd_component.observe.ssh_banner import silent_ports
+from etcd_component.observe.unreachable import with_absent_marked, with_kept_preferences
+from etcd_component.plan.build import replan
+from etcd_component.plan.types import StackPlan
+from etcd_component.preview import dependent_units
+from etcd_component.resources.engine.run import Run
+
+_Warn = Callable[[str], None]
+
+
+def absent_machines(stack: StackPlan) -> StackPlan:
+    """Leave out the machines that are down, if the update must not wait for them."""
+    if not _may_connect(stack):
+        return stack
+    clusters, listed = [], {}
+    for plan in stack.clusters:
+        cluster, members = with_absent_marked(plan)
+        clusters.append(with_kept_preferences(plan, cluster))
+        if members:
+            listed[cluster.name] = members
+    seen = replace(stack.observed, beside_absent=listed)
+    return replace(_with_clusters(stack, clusters), observed=seen)
+
+
+def leaving_members(plan: StackPlan) -> StackPlan:
+    """Try the logins of the members that leave after an unfinished destroy."""
+    outdated = outdated_logins.of_leaving_members(plan) if _may_connect(plan) else ()
+    return replace(plan, observed=replace(plan.observed, outdated_logins=outdated))
+
+
+def connections(plan: StackPlan) -> StackPlan:
+    """Try the SSH ports, and then the uploads."""
+    hanging = () if _is_booting(plan) else silent_ports(plan.configuration)
+    trials = uploads.observed(plan) if _may_connect(plan) and not hanging else {}
+    return replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
+
+
+def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
+    """Complete the clusters that are adopted from their members. Raises InvalidInventory.
+
+    It connects also without `drift`, because the resources of an adoption depend on what runs.
+    """
+    clusters, waiting = [], {}
+    for plan in stack.clusters:
+        if not plan.adopting:
+            clusters.append(plan.cluster)
+            continue
+        found = inspected(plan, stack.configuration.checksums)
+        version = found.cluster.settings.version
+        if version != plan.cluster.settings.version and (advice := releases.advice(version)):
+            warn(f"{plan.place}: " + advice)
+        for warning in dependent_units.warnings(found.waiting.items()):
+            warn(warning)
+        clusters.append(found.cluster)
+        waiting[plan.cluster.name] = found.waiting
+    seen = replace(stack.observed, to_adopt=waiting)
+    return replace(_with_clusters(stack, clusters), observed=seen)
+
+
+def restores(stack: StackPlan, run: Run, warn: _Warn) -> StackPlan:
+    """Complete each pending restore with its progress and its backup. Raises InvalidInventory."""
+    if not (_may_connect(stack) and any(plan.restore for plan in stack.clusters)):
+        return stack
+    with run.key_directory("etcd-restore-") as directory:
+        progress = [with_progress(plan, directory) for plan in stack.clusters]
+        stack = _with_clusters(stack, (cluster for cluster, _ in progress))
+        located = [locate(plan, directory) or (plan.cluster, None) for plan in stack.clusters]
+    stack = _with_clusters(stack, (cluster for cluster, _ in located))
+    for cluster, backup in located:
+        if backup:
+            text = Text("{etcd_restore} brings back {backup}", backup=backup)
+            warn(f"cluster {cluster.name}: " + text)
+    if stack.run.is_preview:
+        backups = (backup for _, backup in located)
+        stack = _with_clusters(stack, map(with_scopes, stack.clusters, backups))
+    behind = {name for _, names in progress for name in names}
+    return replace(stack, observed=replace(stack.observed, not_restored=behind))
+
+
+def other_etcd(stack: StackPlan) -> StackPlan:
+    """In a preview, look for an etcd that runs in the place of a new cluster."""
+    if not (stack.run.is_preview and _may_connect(stack)) or stack.observed.silent_ports:
+        return stack
+    names = {name for plan in stack.clusters for name in running_etcd.observed(plan)}
+    return replace(stack, observed=replace(stack.observed, other_etcd=names))
+
+
+def deletions(plan: StackPlan) -> StackPlan:
+    """Try the logins that Pulumi deletes with, and look at the data of a cluster that shrinks."""
+    seen = replace(plan.observed, outdated_logins=outdated_logins.of_deletions(plan))
+    return last_sound_data.observed(replace(plan, observed=seen))
+
+
+def _with_clusters(plan: StackPlan, clusters: Iterable[Cluster]) -> StackPlan:
+    return replan(plan, replace(plan.configuration, clusters=tuple(clusters)))
+
+
+def _may_connect(plan: StackPlan) -> bool:
+    return not plan.run.is_preview or (plan.configuration.drift and not _is_booting(plan))
+
+
+def _is_booting(plan: StackPlan) -> bool:
+    """Tell whether a preview has met a machine that is not ready. An update has waited for it."""
+    answers = plan.observed.machines.items()
+    return plan.run.is_preview and any(machine.delay(answer) for machine, answer in answers)

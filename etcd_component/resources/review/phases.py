@@ -1,0 +1,171 @@
+"""A review plans an update, asks the machines, runs the checks and shows what changes."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any, Protocol, Self
+
+import pulumi
+
+from etcd_component.inventory import Configuration
+from etcd_component.model import Cluster
+from etcd_component.observe import edit
+from etcd_component.observe.drift import DriftObserver
+from etcd_component.plan.build import plan_stack
+from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.types import StackPlan
+from etcd_component.preview import removals
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import node_warnings
+from etcd_component.resources.review import machines, observation, planning
+from etcd_component.resources.review.reporter import Reporter
+
+
+class _Registered(Protocol):
+    finished: pulumi.Resource
+
+
+class UpdateReview:
+    """A review compares a configuration with the last update and with the machines.
+
+    Call `perform` before its clusters are registered, and `finish` after.
+    """
+
+    _plan: StackPlan
+
+    def __init__(
+        self,
+        configuration: Configuration,
+        *,
+        whole_stack: bool = False,
+        words: Callable[[str], str] = str,
+    ) -> None:
+        """`whole_stack`: the program has no cluster and no monitor but those of `configuration`.
+
+        `words` rewrites each message.
+        """
+        self._run, self._given, self._whole_stack = run.current(), configuration, whole_stack
+        self._report = Reporter(self._run, words)
+        self._has_machines = not (configuration.placeholders or sdk.is_mocked())
+        is_offline = pulumi.runtime.is_dry_run() and not configuration.drift
+        self._may_connect = self._has_machines and not is_offline
+        self._drift: DriftObserver | None = None
+
+    @property
+    def configuration(self) -> Configuration:
+        """Return what to register, with all that `perform` has found."""
+        return self._plan.configuration
+
+    def perform(self) -> Self:
+        """Run the phases before the registration. Raises InvalidInventory or RunError."""
+        plan = self._in_context(planning.first_plan(self._given, self._run))
+        self._plan = edit.observed(plan, may_connect=self._may_connect)
+        self._refuse()
+        if self._has_machines:
+            self._plan = self._ask_machines(self._plan)
+        self._check(Stage.OBSERVED, self._plan)
+        if self._plan.run.is_preview:
+            self._check(Stage.PREDICTION, self._plan)
+            self._start_drift()
+        self._run.plans.update({each.cluster.name: each for each in self._plan.clusters})
+        node_warnings.follow_deletions()
+        self._describe(self._in_context(self._plan))
+        return self
+
+    def finish(self, clusters: Sequence[_Registered]) -> None:
+        """Run the phases that wait until the reviewed `clusters` are registered."""
+        finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
+        if self._drift:
+            finished.apply(partial(self._show_drift, self._drift))
+        if not self._whole_stack and self._in_context(self._plan).run.undeclared:
+            finished.apply(self._check_undeclared)
+        finished.apply(self._check_deletions)
+        self.check_logins(finished)
+
+    def check_logins(self, registered: pulumi.Output[Any]) -> None:
+        """In a preview, try the logins of the steps that will run, once those are `registered`."""
+        if self._may_connect and self._plan.run.is_preview:
+            registered.apply(self._check_logins)
+
+    def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
+        """Show in a preview what changes for the monitor of a configuration that has no cluster."""
+        self._report.monitor_summary(self._plan, clusters)
+
+    def _refuse(self) -> None:
+        for stage in (Stage.REPLACEMENT, Stage.PRECONDITION, Stage.EDIT):
+            self._check(stage, self._plan)
+
+    def _ask_machines(self, plan: StackPlan) -> StackPlan:
+        plan = self._check(Stage.MACHINES, machines.asked(plan, self._run))
+        plan = machines.recognised(plan, self._run)
+        plan = self._check(Stage.ABSENT, observation.absent_machines(plan))
+        plan = self._check(Stage.UNDO_DESTROY, observation.leaving_members(plan))
+        plan = self._check(Stage.CONNECTIONS, observation.connections(plan))
+        plan = observation.adoptions(plan, self._report.warn)
+        plan = observation.restores(plan, self._run, self._report.warn)
+        return observation.other_etcd(plan)
+
+    def _start_drift(self) -> None:
+        """Ask the nodes for their drift while the resources are registered."""
+        if self._may_connect and self._plan.clusters:
+            self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
+            self._run.clean_ups.append(self._drift.clean_up)
+
+    def _describe(self, plan: StackPlan) -> None:
+        if plan.clusters:
+            self._report.summary(plan, self._drift)
+            self._report.client_notices(plan)
+        self._report.warn(*plan.configuration.warnings)
+        self._check(Stage.ADVICE, plan)
+
+    async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
+        self._report.drift(self._plan, await asyncio.to_thread(observer.reports), observer.problem)
+
+    async def _check_undeclared(self, _: object) -> Any:
+        if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
+            self._run.reviewed |= names
+            previous = self._plan.previous.only(names)
+            plan = checked(
+                plan_stack(previous, Configuration((), ()), self._plan.now), Stage.UNDECLARED
+            )
+            self._report.warn(*plan.warnings, *(plan.refusals or removals.leaving(previous)))
+
+    async def _check_deletions(self, _: object) -> Any:
+        plan = self._in_context(self._plan)
+        if self._may_connect:
+            plan = await asyncio.to_thread(observation.deletions, plan)
+        self._check(Stage.DELETIONS, plan)
+
+    async def _check_logins(self, _: object) -> Any:
+        self._check(Stage.LOGINS, await machines.with_refused_logins(self._plan, self._run))
+
+    def _check(self, stage: Stage, plan: StackPlan) -> StackPlan:
+        """Run a stage and show its warnings. Raises InvalidInventory or RunError if it refuses."""
+        plan = checked(self._in_context(plan), stage)
+        self._report.problems(plan, stage)
+        return plan
+
+    def _in_context(self, plan: StackPlan) -> StackPlan:
+        return replace(plan, run=planning.context(self._run, whole_stack=self._whole_stack))
+
+
+class Review(UpdateReview):
+    """A review that is performed when it is made, as released programs expect.
+
+    An `EtcdCluster` reviews itself. One review of several clusters refuses before any of them is
+    changed: create it before they are registered, and call `finish` after.
+    """
+
+    def __init__(
+        self, plan: Configuration, *, whole_stack: bool = False, words: Callable[[str], str] = str
+    ) -> None:
+        """Raises InvalidInventory, and RunError if a machine hangs."""
+        super().__init__(plan, whole_stack=whole_stack, words=words)
+        self.perform()
+
+    @property
+    def plan(self) -> Configuration:
+        """What to register."""
+        return self.configuration

@@ -1,0 +1,75 @@
+"""A review takes the inputs of its plan from the state and from the running program."""
+
+import time
+from dataclasses import replace
+
+import pulumi
+
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.inventory import Configuration
+from etcd_component.model import Cluster
+from etcd_component.plan.adoption import adopted_cluster
+from etcd_component.plan.build import plan_stack
+from etcd_component.plan.run_context import RunContext
+from etcd_component.plan.types import StackPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.messages import display
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def first_plan(configuration: Configuration, run: Run) -> StackPlan:
+    """Plan the clusters with their recorded version and adoption, and tell the run of them."""
+    clusters = tuple(
+        _completed(run.previous.cluster(each.name), each) for each in configuration.clusters
+    )
+    run.reviewed.update(cluster.name for cluster in clusters)
+    run.clusters.update({cluster.name: cluster for cluster in clusters})
+    return plan_stack(run.previous, replace(configuration, clusters=clusters), time.time())
+
+
+def context(run: Run, *, whole_stack: bool) -> RunContext:
+    """Describe the run as it is now. The program goes on while a review waits for machines."""
+    line = run.invoked.line
+    recorded = {instance.cluster for instance in run.previous.instances.values()}
+    return RunContext(
+        is_preview=pulumi.runtime.is_dry_run(),
+        replaced=line.replaced,
+        saved_plan=run.saved_plan if line.is_whole_update else None,
+        needs_all_steps=line.is_whole_update and not line.is_on("continue-on-error"),
+        whole_stack=whole_stack,
+        declared=tuple(run.clusters.values()),
+        undeclared=frozenset(recorded - run.declared - run.reviewed),
+        commands=frozenset(run.commands),
+        has_prerequisites=run.has_prerequisites,
+        can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
+    )
+
+
+def _completed(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+    return adopted_cluster.from_record(previous, _with_running_version(previous, cluster))
+
+
+def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+    """Give the cluster its running version, if it was loaded without one outside the program.
+
+    Raises RunError for another minor version, against which its options were not validated.
+    """
+    settings = cluster.settings
+    kept = previous.release
+    if not settings.version_is_default or kept is None or kept.version == settings.version:
+        return cluster
+    if minor_of(kept.version) != settings.minor or not kept.checksums:
+        raise display.run_error(
+            Text(
+                "according to the state, cluster {name} runs etcd {version}, but was loaded with"
+                " the default, {settings_version}. Set {etcd_version}, or call etcd_component.load"
+                " in the program",
+                name=cluster.name,
+                version=kept.version,
+                settings_version=settings.version,
+            )
+        )
+    settings = replace(settings, version=kept.version, archive_sha256=kept.checksums)
+    return replace(cluster, settings=settings)

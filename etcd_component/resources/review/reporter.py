@@ -1,0 +1,163 @@
+"""A review shows its refusals, its warnings, the summary and the drift through this module."""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.advice.text import Text, join
+from etcd_component.model import Cluster
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.observe.drift import DriftObserver
+from etcd_component.plan.checks import Stage
+from etcd_component.plan.engine import review_scope
+from etcd_component.plan.engine.replace_option import RefusedReplacement
+from etcd_component.plan.monitor.build import plan_monitor
+from etcd_component.plan.monitor.types import MonitorPlan
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
+from etcd_component.preview.changes.adoption import changed_settings, former_stack
+from etcd_component.preview.changes.clients import notices
+from etcd_component.preview.changes.monitor import changes as monitor_changes
+from etcd_component.preview.changes.summary import planned
+from etcd_component.resources import sdk
+from etcd_component.resources.engine.run import Run
+from etcd_component.resources.messages import display
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.status.results import Report
+
+_ROLLING = frozenset(
+    {Operation.RESTART, Operation.UPGRADE, Operation.DOWNGRADE, Operation.CA_ROTATION}
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Reporter:
+    """It gives the messages of one review to Pulumi, after `words` has rewritten them."""
+
+    run: Run
+    words: Callable[[str], str] = str
+
+    def warn(self, *messages: str | Problem) -> None:
+        """Show each message as a warning."""
+        for each in messages:
+            display.warn(self.words(str(each)))
+
+    def info(self, *messages: str) -> None:
+        """Show each message that is not empty."""
+        for each in filter(None, messages):
+            display.info(self.words(each))
+
+    def problems(self, plan: StackPlan, stage: Stage) -> None:
+        """Show the result of a stage. Raises InvalidInventory or RunError if it has refused."""
+        if not plan.refusals:
+            self.warn(*plan.warnings)
+            return
+        lines = self.words(join("\n", map(str, plan.refusals)))
+        match stage:
+            case Stage.REPLACEMENT:
+                raise RefusedReplacement.of(plan)
+            case Stage.UNDO_DESTROY:
+                raise display.run_error(lines)
+            case Stage.CONNECTIONS:
+                raise display.run_error(lines + "\nNo changes were made")
+            case Stage.DELETIONS | Stage.LOGINS:
+                self.warn(*plan.warnings)
+                sdk.show_errors_once()
+                raise display.run_error(lines)
+            case Stage.PRECONDITION | Stage.EDIT:
+                self.warn(*plan.configuration.warnings)  # A value without effect may be the cause.
+        raise InvalidInventory(each.as_error() for each in plan.refusals)
+
+    def summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
+        """Show which members leave, and in a preview all that changes."""
+        clusters, occupants = plan.configuration.clusters, plan.observed.occupants
+        leaving = [
+            *removals.leaving(review_scope.concerned(plan), plan.clusters, occupants=occupants)
+        ]
+        if not plan.run.is_preview:
+            self.warn(*leaving)
+            return
+        # A removal deletes data, so it is a warning.
+        display.summary(self.words(self._changes(plan, leaving, drift)), is_warning=bool(leaving))
+        for cluster in clusters:
+            if waiting := plan.observed.to_adopt.get(cluster.name):
+                self.info(changed_settings(cluster, waiting), *former_stack(cluster, waiting))
+        self.info(*removals.safeguards(plan.previous, clusters))
+
+    def _changes(self, plan: StackPlan, leaving: list[str], drift: DriftObserver | None) -> str:
+        configuration, whole_stack = plan.configuration, plan.run.whole_stack
+        knows_monitor = whole_stack or configuration.monitor is not None
+        monitor = _monitor(plan, configuration.clusters) if knows_monitor else None
+        done = _up_to_date(plan, drift)
+        text, has_changes = planned(plan, leaving, monitor_plan=monitor, up_to_date=done)
+        names = {cluster.name for cluster in configuration.clusters}
+        others = (self.run.declared | plan.run.undeclared) - names
+        more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
+        if not has_changes and configuration.unknown:
+            text = f"Cluster {', '.join(sorted(names))}: what changes depends on other resources."
+        elif not has_changes and (others or more_may_come) and not whole_stack:
+            text = Text("Cluster {names}: {text}", names=", ".join(sorted(names)), text=text)
+        if unknown := ", ".join(configuration.unknown):
+            text += f" Not known before the update, which checks them: {unknown}."
+        return text
+
+    def monitor_summary(self, plan: StackPlan, clusters: Sequence[Cluster]) -> None:
+        """Show in a preview what changes for the monitor of these clusters."""
+        if plan.run.is_preview:
+            for change in monitor_changes(_monitor(plan, clusters)):
+                display.summary(self.words(change))
+
+    def client_notices(self, stack: StackPlan) -> None:
+        """Show what the update asks of clients.
+
+        An update shows it before it begins: after a failure, the state may no longer reveal the
+        edit to the next run. Pulumi repeats all messages at the end.
+        """
+        for plan in stack.clusters:
+            for notice in notices(plan, is_preview=stack.run.is_preview):
+                (self.warn if notice.need.interrupts else self.info)(notice.text)
+
+    def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
+        """Show what the status finds. `failure` says why it could not observe a cluster."""
+        plans = {plan.cluster.name: plan for plan in stack.clusters}
+        for report in reports:
+            plan = plans.get(report.cluster.name)
+            # Members that are still to be adopted differ from the state in everything.
+            if not plan or plan.adopting:
+                continue
+            self.warn(*dependent_units.warnings((row.name, row.facts) for row in report.rows))
+            # Members that move were asked at their former addresses.
+            if not plan.moving:
+                self._drift_of_members(plan, report)
+        if failure:
+            self.info("drift was not checked: " + failure)
+
+    def _drift_of_members(self, plan: ClusterPlan, report: Report) -> None:
+        self.warn(*drift_warnings.warnings(report, already_done.remaining(plan, report)))
+        self.info(already_done.remark(plan, report))
+        if (line := self.run.invoked.line).is_whole_update:
+            self.info(
+                zones.handover(plan.cluster, report.leader, only_with_changes=line.limits_changes)
+            )
+
+
+def _monitor(plan: StackPlan, clusters: Sequence[Cluster]) -> MonitorPlan:
+    return plan_monitor(plan.previous.monitor, plan.configuration.monitor, clusters, plan.now)
+
+
+def _up_to_date(stack: StackPlan, drift: DriftObserver | None) -> set[str]:
+    """Return the members that an interrupted update has restarted, perhaps without a record.
+
+    Only after such an update does the summary wait for the answers of the nodes.
+    """
+    resumed = {
+        each.cluster.name: each for each in stack.clusters if each.previous.under_way & _ROLLING
+    }
+    return {
+        name
+        for report in (drift.reports() if drift and resumed else ())
+        if (plan := resumed.get(report.cluster.name))
+        for name in already_done.up_to_date(plan, report)
+    }

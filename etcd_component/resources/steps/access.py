@@ -1,0 +1,182 @@
+"""Authentication, roles and users.
+
+One node changes them, one after another: etcd refuses a request that crosses a change of
+authentication, and a user needs its roles. It is the first voter's, to which all `steps` belong.
+"""
+
+import functools
+import json
+from collections.abc import Sequence
+
+import pulumi
+
+from etcd_component.model import Role, User, resource_names
+from etcd_component.render import access
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import random_values
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance.steps import Steps
+from etcd_component.resources.steps.root_password import login_line
+
+
+def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
+    """Create user and role root, set root's password, and run `auth enable` unless it stays off."""
+    cluster = steps.cluster
+    # Where the password changes, the agent refuses to remove a role or user in the same update:
+    # that would log in with the password before. So it needs to know which ones remain.
+    remaining = []
+    if cluster.settings.root_password_generation > 1:
+        remaining.append(("--peers", cluster.peers_of(steps.model)))
+        remaining += (("--role", role.name) for role in cluster.all_roles)
+        remaining += (("--user", user.name) for user in cluster.all_users)
+    return steps.machine.run(
+        resource_names.authentication(cluster.name),
+        create=_command(steps, "access", *remaining),
+        stdin=steps.context.root.logins,
+        opts=opts,
+    )
+
+
+def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
+    """A command line of the agent on the first voter."""
+    context, first, machine = steps.context, steps.model, steps.machine
+    # Not `--name`, which is that of a role or user.
+    subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
+    # The users and passwords of a restored cluster are those of the backup.
+    numbers = [("--repair", first.repair), ("--restored", context.plan.restore_number)]
+    raised = [(flag, str(number)) for flag, number in numbers if number]
+    off = [] if context.cluster.settings.requires_login else ["--auth-off"]
+    return context.owner.apply(
+        lambda owner: machine.agent(subcommand, (*subject, owner), *raised, *off, *options)
+    )
+
+
+class DeclaredAccess:
+    """All declared roles and users, created by one Command.
+
+    The official provider keeps each Command's SSH connection open until the run ends, so a Command
+    per user would need a session each. Each role and user still has a Command of its own, which
+    connects only when it is deleted.
+    """
+
+    passwords: dict[str, pulumi.Output[str]]
+    """By user, including those of clients that have one; known once etcd accepts them."""
+    desired_passwords: dict[str, pulumi.Output[str]]
+    """The same, known at once."""
+    done: list[pulumi.Resource]
+    """The Commands, in order."""
+    enabled: pulumi.Resource
+    """The Command before them, which sets root's password."""
+
+    def __init__(
+        self,
+        steps: Steps,
+        first: pulumi.Resource,
+        enabled: pulumi.Resource,
+        passwords: dict[str, pulumi.Output[str]],
+        opts: pulumi.ResourceOptions,
+    ) -> None:
+        """Create roles before users, which need them, and remove them after.
+
+        `first` is the membership of the first voter: they are removed through it, so before it
+        leaves. `enabled` turns authentication on. Only `pulumi destroy` deletes that, for the whole
+        cluster or as a dependent of one member, and neither is a reason to remove a user.
+        """
+        cluster = steps.cluster
+        self._steps, self.enabled = steps, enabled
+        self._opts = pulumi.ResourceOptions.merge(
+            opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
+        )
+        self.passwords = {}
+        self.done = []
+        self.desired_passwords = passwords
+        for role in cluster.all_roles:
+            self._remove_on_delete("role", role.name, _role_line(role))
+        for user in cluster.all_users:
+            password = passwords.get(user.name, pulumi.Output.from_input(""))
+            content = password.apply(functools.partial(_user_line, user))
+            self._remove_on_delete("user", user.name, content)
+        if self.done or cluster.settings.unmanaged_access == "remove":
+            created = self._create_all(passwords)
+            # Clients must not get a password before etcd accepts it.
+            self.passwords = {
+                name: pulumi.Output.all(password, created.urn).apply(lambda known: known[0])
+                for name, password in passwords.items()
+            }
+
+    def _remove_on_delete(self, kind: str, name: str, content: pulumi.Input[str]) -> None:
+        """Register a Command that removes a role or user when it is deleted.
+
+        `content` makes a preview show a change. It follows root's login on standard input, where
+        the agent ignores it.
+        """
+        delete = _command(self._steps, f"drop-{kind}", ("--name", name))
+        self._run(f"{kind}-{name}", content, delete=delete)
+
+    def _create_all(self, passwords: dict[str, pulumi.Output[str]]) -> pulumi.Resource:
+        cluster = self._steps.cluster
+        remove = ["--remove"] if cluster.settings.unmanaged_access == "remove" else []
+        options = access.options(cluster.all_roles, cluster.all_users)
+        logins = [
+            password.apply(functools.partial(login_line, name))
+            for name, password in passwords.items()
+        ]
+        create = _command(self._steps, "declare", *remove, *options)
+        return self._run("declared", *logins, create=create)
+
+    def _run(
+        self,
+        name: str,
+        *lines: pulumi.Input[str],
+        create: pulumi.Output[str] | None = None,
+        delete: pulumi.Output[str] | None = None,
+    ) -> pulumi.Resource:
+        # Replacing a role or a user removes it, so all are created again.
+        after = pulumi.ResourceOptions(
+            depends_on=sdk.by_urn(self.done[-1:]),
+            replace_with=None if create is None else list(self.done),
+        )
+        command = self._steps.machine.run(
+            f"{self._steps.cluster.name}-{name}",
+            create=create,
+            delete=delete,
+            stdin=pulumi.Output.concat(self._steps.context.root.logins, *lines),
+            opts=pulumi.ResourceOptions.merge(self._opts, after),
+        )
+        self.done.append(command)
+        return command
+
+
+def user_passwords(
+    context: ClusterContext, opts: pulumi.ResourceOptions
+) -> dict[str, pulumi.Output[str]]:
+    """The password of each declared user that has one. Call it once for a cluster."""
+    users = context.cluster.all_users
+    return {user.name: _password(context, user, opts) for user in users if user.has_password}
+
+
+def _password(
+    context: ClusterContext, user: User, opts: pulumi.ResourceOptions
+) -> pulumi.Output[str]:
+    """The configured password, or one that is generated once per generation."""
+    if user.password is not None:
+        return pulumi.Output.secret(user.password)
+    name = resource_names.user_password(context.cluster.name, user.name, user.password_generation)
+    stash = random_values.stash(name, random_values.password, opts)
+    return stash.output.apply(_present)
+
+
+def _present(password: str | None) -> str:
+    if password is None:
+        raise ValueError("the state has lost a generated password")
+    return password
+
+
+def _role_line(role: Role) -> str:
+    """A role as a line of JSON, in the form of logins."""
+    permissions = [access.permission_words(permission) for permission in role.permissions]
+    return json.dumps({"name": f"role {role.name}", "permissions": permissions}) + "\n"
+
+
+def _user_line(user: User, password: str) -> str:
+    return json.dumps({"name": user.name, "password": password, "roles": list(user.roles)}) + "\n"

@@ -1,0 +1,95 @@
+"""The resources that only an adopted cluster has: its record, and the end of the adoption."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.advice.text import Text, render
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance import Instance
+
+
+def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
+    """Remember what the inspection found. No node may be claimed before.
+
+    Raises RunError for a model that no review has completed: it would turn authentication on.
+    """
+    adoption, cluster = context.plan.adoption, context.cluster
+    if adoption is None:
+        return []
+    may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not adoption.has_begun)
+    if cluster.settings.adoption is None and not may_lack_review:
+        raise display.run_error(
+            f"cluster {cluster.name} lacks what its adoption finds on the nodes. Fix: register what"
+            " `Review(plan).plan` has"
+        )
+    value: pulumi.Input[object] = asdict(adoption.found)
+    if pulumi.runtime.is_dry_run() and not adoption.found.version:
+        value = pulumi.Output.from_input(pulumi.UNKNOWN)
+    # Store root's password first: once this record exists, no run may read it from a node.
+    opts = ordering.after([context.root.stash], opts)
+    return [context.remember("adopted", value, opts, permanent=not adoption.is_corrected)]
+
+
+def authenticated(
+    context: ClusterContext, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
+) -> list[pulumi.Resource]:
+    """Remember that a cluster which came without authentication has it now."""
+    adoption = context.plan.adoption
+    if adoption is None or not adoption.enables_auth:
+        return []
+    return [context.remember("authenticated", "done", ordering.after([enabled], opts))]
+
+
+def guard_order(
+    context: ClusterContext, guards: Sequence[pulumi.Resource]
+) -> pulumi.ResourceOptions:
+    """The options of an instance's guard; `guards` are those of the instances before it."""
+    adoption = context.plan.adoption
+    if adoption and adoption.is_pending:
+        # Deleting a guard hands its member back, which restarts it: one at a time.
+        return pulumi.ResourceOptions(depends_on=list(guards))
+    if not (adoption and adoption.orders_guards):
+        return pulumi.ResourceOptions()
+    # With `--target`, the engine fails if a recorded dependency is registered too late.
+    return ordering.after(guards)
+
+
+def finish(
+    context: ClusterContext,
+    instances: Mapping[str, Instance],
+    done: Sequence[pulumi.Resource],
+    opts: pulumi.ResourceOptions,
+) -> list[pulumi.Resource]:
+    """Record that all in `done` have succeeded, and only then tell the nodes.
+
+    A node that knows it deletes its data in a destroy, so none may know it before the state does.
+    """
+    adoption, cluster = context.plan.adoption, context.cluster
+    if adoption is None:
+        return []
+    after = ordering.after(done if adoption.is_pending else [], opts)
+    finished = context.remember("adoption-finished", "done", after)
+    told: list[remote.Command] = []
+    for instance in instances.values():
+        steps, model = instance.steps, instance.steps.model
+        if model.name in adoption.notified:
+            frozen = steps.after([instance.checked], ignore_changes=["*"])
+            told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
+        elif model.name in adoption.found.members and not model.lost:
+            after = ordering.after([*done, finished], steps.after([instance.checked]))
+            told.append(steps.run("adopted", opts=after))
+    if adoption.is_pending and not pulumi.runtime.is_dry_run():
+        text = Text(
+            "Cluster {name} is adopted. `{etcd_adopt}` is no longer needed.", name=cluster.name
+        )
+        if cluster.settings.keeps_certificates:
+            text += " Members can join and renew their certificates only after a CA rotation."
+        shown = render(text, cluster.terms)
+        pulumi.Output.all(*(each.stdout for each in told)).apply(lambda _: display.info(shown))
+    return [finished, *told]

@@ -1,0 +1,115 @@
+"""Uploading the agent to a machine, and its first run, which claims the machine."""
+
+import re
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.advice.terms import Terms
+from etcd_component.model import resource_names
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.commands import Machine
+
+_Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
+_HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
+
+
+def claim(
+    machine: Machine,
+    name: str,
+    *,
+    scripts: Callable[[pulumi.Output[str]], Scripts],
+    ready: pulumi.Output[Any],
+    options: _Options,
+    more: pulumi.ResourceOptions | None = None,
+    generation: str = "",
+    first_address: str = "",
+) -> remote.Command:
+    """Upload the agent, and have it claim the machine for `name`.
+
+    `scripts` makes the command lines from the agent's path, which is relative to the login's home.
+    Nothing runs before `ready` is known; everything runs again for another `generation`. With
+    another address, the former machine is uninstalled first, unless it is the same machine,
+    which was claimed at `first_address` and has moved since. `options` makes the options of
+    a resource from those it depends on; `more` is for the claim alone. Raises RunError if the agent
+    cannot be packed.
+    """
+    program = Path(machine.program).name
+    # Another login has another home, and another address is another machine.
+    user = re.sub(r"[^A-Za-z0-9_.-]", "_", machine.login.user)
+    prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
+    agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
+    path_today, recorded_path = f"{prefix}{user}{suffix}", machine.reruns.copied_to(agent)
+    more = pulumi.ResourceOptions.merge(_HIDDEN, more)
+    ignored = more.ignore_changes or []
+
+    def is_unchanged(lines: Scripts) -> pulumi.Output[bool]:
+        return machine.reruns.is_unchanged(node, lines, start(program), ignored)
+
+    def lines_for(path: pulumi.Output[str]) -> Scripts:
+        lines, terms = scripts(path), machine.terms
+        return lines if terms is Terms.INVENTORY else _with_terms(lines, terms, is_unchanged(lines))
+
+    keeps: pulumi.Input[bool] = recorded_path == path_today
+    if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
+        # Today's login cannot read the files of the recorded one: either all of it is uploaded
+        # again, or nothing.
+        recorded = lines_for(pulumi.Output.from_input(recorded_path))
+        if machine.reruns.recorded_login(node):
+            keeps = ordering.awaited(is_unchanged(recorded))
+    path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
+    login = machine.run(
+        resource_names.of_step(name, "login"),
+        create=ready.apply(lambda _: machine.first_contact()),
+        # In another generation the machine may lack the directory.
+        stdin=log_in(program) + (f"# {generation[1:]}\n" if generation else ""),
+        keep_login=keeps,
+        opts=pulumi.ResourceOptions.merge(options([]), _HIDDEN),
+    )
+    uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))
+    lines = lines_for(path)
+    return machine.run(
+        node,
+        create=lines.create,
+        update=lines.update,
+        delete=lines.delete,
+        stdin=start(program),
+        machine=first_address or machine.address,
+        opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
+    )
+
+
+def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool]) -> Scripts:
+    """The lines of a claim with --terms, unless that option alone would run it again.
+
+    So a change from an inventory to arguments has no diff, and the next claim brings the new words.
+    """
+
+    def claiming(line: pulumi.Input[str] | None) -> pulumi.Output[str] | None:
+        if line is None:
+            return None
+        return pulumi.Output.all(is_unchanged, line).apply(
+            lambda known: known[1] if known[0] else with_option(known[1], "--terms", terms.value)
+        )
+
+    return Scripts(claiming(lines.create), claiming(lines.update), lines.delete)
+
+
+def _pack() -> str:
+    """Write the agent's file; its local path. Raises RunError."""
+    try:
+        path = "agent" if sdk.is_mocked() else agent_file.put()
+    except OSError as error:
+        raise display.run_error(
+            f"the agent cannot be packed: {error.filename or 'its file'}: {error.strerror}"
+        ) from error
+    # The engine of an inline program may have another working directory.
+    return str(Path(path).absolute()) if run.is_inline() else path

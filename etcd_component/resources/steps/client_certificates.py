@@ -1,0 +1,62 @@
+"""A client's certificates: the current one, and the serial numbers of all that were issued."""
+
+from collections.abc import Sequence
+
+import pulumi
+from pulumi_command import local
+
+from etcd_component.model import Client as Model
+from etcd_component.model import resource_names, resource_types
+from etcd_component.plan.pki.types import CertificatePlan
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.steps.pki import Identity, Pki, Revoked
+
+
+class Client(pulumi.ComponentResource):
+    """A declared client's certificates.
+
+    etcd revokes by serial number, and a renewed certificate gets another one while the former is
+    still valid. So the serial numbers of all generations are kept while the client is declared.
+    When it is removed, `plan.pki.revocations` takes them over.
+    """
+
+    revoked: pulumi.Output[list[Revoked]]
+    """Every certificate of the client's revoked generations."""
+
+    def __init__(self, args: Model, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> None:
+        """Register the serial numbers of all generations but the current one."""
+        super().__init__(resource_types.CLIENT, plan.name, None, opts)
+        self._model, self._plan = args, plan
+        frozen = pulumi.ResourceOptions(parent=self, ignore_changes=["*"])
+        former = {
+            generation: local.Command(self._serials(generation), opts=frozen)
+            for generation in plan.other_generations
+        }
+        self.revoked = pulumi.Output.all(
+            *(pulumi.Output.unsecret(former[each].stdout) for each in args.revoked)
+        ).apply(
+            lambda lists: [
+                Revoked(f"{args.name}:{generation}", serial)
+                for generation, serials in zip(args.revoked, lists, strict=True)
+                for serial in dict.fromkeys((serials or "").split())
+            ]
+        )
+
+    def certify(self, pki: Pki, after: Sequence[pulumi.Resource]) -> Identity:
+        """Issue or renew the current certificate, once all in `after` are done."""
+        identity = pki.issue(self._plan, ordering.after(after, pulumi.ResourceOptions(parent=self)))
+        # As a dependent of the certificate, this record would be deleted early in a destroy, which
+        # the nodes may still refuse.
+        current = ordering.awaited(identity.serial)
+        # Its output collects the serial number of each run, which is hex and so safe in a shell.
+        local.Command(
+            self._serials(self._model.cert_generation),
+            create=current.apply(lambda serial: f"echo {serial}"),
+            # The provider passes the output in the state.
+            update=current.apply(lambda serial: f'echo "$PULUMI_COMMAND_STDOUT" {serial}'),
+            opts=ordering.after([identity.resource], pulumi.ResourceOptions(parent=self)),
+        )
+        return identity
+
+    def _serials(self, generation: int) -> str:
+        return resource_names.client_serials(self._plan.name, generation)

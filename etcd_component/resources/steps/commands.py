@@ -1,0 +1,253 @@
+"""Commands that run on nodes over SSH, and values that are kept in the state.
+
+A Command's script is short and has no secret, because a failing Command prints it; secrets go in on
+standard input. Every script is idempotent, because a Command runs its update when any input
+changes, the connection included; see `rerun_triggers`.
+"""
+
+from collections.abc import Container, Sequence
+from functools import partial
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
+from etcd_component.model import Node
+from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import placeholders, rerun_triggers, run
+from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
+from etcd_component.resources.messages import display, lost_connections, node_warnings
+from etcd_component.ssh import Login
+
+# The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
+# and one that does not answer delays a run by some 30.
+_DIAL_SECONDS = 2
+_DIAL_ATTEMPTS = 10
+
+
+class Machine:
+    """Registers Commands for one node."""
+
+    def __init__(
+        self,
+        node: Node,
+        program: str,
+        *,
+        lost: bool,
+        terms: Terms = Terms.INVENTORY,
+        must_run: Container[str] = (),
+        defer: Container[str] = (),
+    ) -> None:
+        """`node` has a complete login, unless the machine is `lost`.
+
+        Commands of such a machine have no script, so they never connect. `program` is the path of
+        the agent there. Messages about the machine are in `terms`. See also `RerunTriggers`.
+        """
+        self.program = program
+        self.lost = lost
+        self.terms = terms
+        self.login = node.login
+        self.address = node.address
+        self.reruns = RerunTriggers(node.login, lost, must_run, defer)
+        self._sudo = as_root(sudo=node.login.sudo)
+
+    def derived(self, value: Any) -> Any:
+        """An Input that depends on the login or the address, which a preview may have made up."""
+        return placeholders.derived(self.login.host, value)
+
+    def agent(self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]) -> str:
+        """The command line of one run of the agent.
+
+        `subject` are the options that say what the run is for. They never change, so they are on
+        the first line. `options` are flags, or flags with their values, each on a line of its own.
+        """
+        return command_line([*self._sudo, self.program, subcommand, *subject], options)
+
+    def first_contact(self, *argv: str, options: Sequence[str | Sequence[str]] = ()) -> str:
+        """The command line for a machine that may not have the agent yet: a step, and its words."""
+        return command_line([*self._sudo, "sh", "-s", *(["--", *argv] if argv else [])], options)
+
+    def through_upload(
+        self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
+    ) -> pulumi.Output[str]:
+        """The command line for `command_line.start`. `subject` and `options` may hold Outputs."""
+        return pulumi.Output.all(path, subject, options).apply(
+            lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
+        )
+
+    def run(
+        self,
+        name: str,
+        *,
+        opts: pulumi.ResourceOptions,
+        create: pulumi.Input[str] | None,
+        update: pulumi.Input[str] | None = None,
+        delete: pulumi.Input[str] | None = None,
+        stdin: pulumi.Input[str] | None = None,
+        keep_login: pulumi.Input[bool] = True,
+        machine: str | None = None,
+    ) -> remote.Command:
+        """Register a Command on this node. Without `update`, `create` runs again on any change.
+
+        Without `create` it connects only when it is deleted. If only the login differs from the
+        state, nothing runs, unless `keep_login` is false. With another `machine`, `delete` runs on
+        the former one, and then `create`.
+        """
+        scripts = Scripts() if self.lost else Scripts(create, update, delete)
+        deferred = None
+        if scripts.create is not None:
+            deferred = self.reruns.deferred(name, scripts.create, stdin)
+        scripts = deferred or scripts
+        connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
+        ignored = opts.ignore_changes or []
+        will_run = partial(self.reruns.will_run, name, scripts, stdin, ignored)
+        run.current().will_run.setdefault(self.login, []).append(will_run)
+        if other := self.reruns.login_and_scripts(
+            name, scripts, stdin, ignored, may_keep=keep_login
+        ):
+            keeps, recorded, scripts = other
+            connection = self._either_connection(keeps, recorded)
+        run.current().commands.add(name)
+        opts = opts.merge(lost_connections.explained(name, self.address))
+        opts = opts.merge(node_warnings.hooks())
+        command = remote.Command(
+            name,
+            connection=self.derived(connection),
+            create=self.derived(scripts.create),
+            update=self.derived(scripts.update),
+            delete=self.derived(scripts.delete),
+            stdin=self.derived(stdin),
+            triggers=None if machine is None else [machine],
+            add_previous_output_in_env=False,
+            logging=self.reruns.logging(name),
+            # A replacement must not run the old `delete` after the new `create`.
+            opts=pulumi.ResourceOptions.merge(
+                pulumi.ResourceOptions(delete_before_replace=True), opts
+            ),
+        )
+        if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
+            node_warnings.follow_step(command)
+            self._require_proof(
+                command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
+            )
+        return command
+
+    def _require_proof(
+        self, command: remote.Command, name: str, *, shown: bool, deferred: bool
+    ) -> None:
+        """Let dependent resources wait until the Command's output proves that it ran.
+
+        `shown`: whether an error may quote the output, which may repeat standard input.
+        `deferred`: whether it need not have run.
+        """
+
+        def check(stdout: str | None) -> None:
+            if not proves(stdout or ""):
+                where = f"{self.login.user}@{self.login.host}"
+                error = no_proof(name, where, (stdout or "") if shown else None)
+                raise display.run_error(render(error, self.terms))
+
+        if deferred:
+            # Only its outputs show whether it was due to run: `--target` may have left it out.
+            outputs = pulumi.Output.all(command.update, command.stdout)
+            sdk.require(command, outputs, lambda known: None if known[0] else check(known[1]))
+        else:
+            sdk.require(command, command.stdout, check)
+
+    def _either_connection(
+        self, keeps: pulumi.Output[bool], recorded: Login
+    ) -> pulumi.Output[remote.ConnectionArgs]:
+        return keeps.apply(lambda kept: _connection(recorded if kept else self.login))
+
+    def upload(
+        self, name: str, source: str, path: pulumi.Input[str], opts: pulumi.ResourceOptions
+    ) -> remote.CopyToRemote:
+        """Copy a local file to the node. `path` should contain the node's address.
+
+        The provider does not copy again when only the connection changes.
+        """
+        connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
+        if other := self.reruns.login_of_copy(name, source, path):
+            connection = self._either_connection(*other)
+        if triggers := self.reruns.triggers_of_copy(name):
+            # The SDK replaces the resource for a changed element, but not for the first one.
+            opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
+        return remote.CopyToRemote(
+            name,
+            connection=self.derived(connection),
+            source=pulumi.FileAsset(source),
+            remote_path=self.derived(path),
+            triggers=triggers,
+            opts=opts.merge(lost_connections.explained(name, self.address)),
+        )
+
+    def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> None:
+        """Register a copy that is in the state already, with `opts` that ignore all changes."""
+        remote.CopyToRemote(
+            name,
+            connection=_connection(self.login),
+            source=pulumi.StringAsset(""),
+            remote_path="",
+            opts=opts,
+        )
+
+
+def persisted_value(
+    name: str,
+    value: pulumi.Input[Any],
+    *,
+    opts: pulumi.ResourceOptions,
+    permanent: bool = True,
+) -> pulumi.Stash:
+    """A Stash, whose `output` keeps its first value for ever.
+
+    The `output` is known in the first preview if the value is. It is secret if the value, or a part
+    of it, is. Without `permanent` it takes the value of this run. Later runs pass the recorded
+    value, which has no dependencies, so give an Output to `ordering.awaited` first.
+    """
+    # Updating a Stash keeps its output; only a replacement takes the new value.
+    changes = (
+        pulumi.ResourceOptions(ignore_changes=["input"])
+        if permanent
+        else pulumi.ResourceOptions(replace_on_changes=["input"])
+    )
+    if permanent:
+        value = rerun_triggers.first_value(name, value)
+    return pulumi.Stash(name, input=value, opts=pulumi.ResourceOptions.merge(opts, changes))
+
+
+def _connection(login: Login) -> remote.ConnectionArgs:
+    proxy = remote.ProxyConnectionArgs(**_endpoint(login.bastion)) if login.bastion else None
+    return remote.ConnectionArgs(proxy=proxy, **_endpoint(login))
+
+
+def _endpoint(login: Login) -> dict[str, Any]:
+    """The arguments that a connection and its bastion share."""
+    return {
+        "host": login.host,
+        "port": login.port,
+        "user": login.user,
+        "private_key": _secret(login.private_key),
+        "private_key_password": _secret(login.private_key_passphrase),
+        "host_key": _host_key(login),
+        "dial_error_limit": _DIAL_ATTEMPTS,
+        "per_dial_timeout": _DIAL_SECONDS,
+    }
+
+
+def _host_key(login: Login) -> pulumi.Input[Any]:
+    """Unknown until a first use has shown it. Raises RunError then in an update."""
+    if login.host_key or not login.first_use or sdk.is_mocked():
+        return login.host_key
+    if pulumi.runtime.is_dry_run():
+        return pulumi.Output.from_input(pulumi.UNKNOWN)
+    raise display.run_error(
+        f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
+    )
+
+
+def _secret(text: str | None) -> pulumi.Output[str] | None:
+    return None if text is None else pulumi.Output.secret(text)

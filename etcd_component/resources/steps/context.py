@@ -1,0 +1,49 @@
+"""What the resources of one cluster share."""
+
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+
+from etcd_component.model import Cluster, resource_names
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.pki import Pki
+from etcd_component.resources.steps.root_password import RootCredentials
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterContext:
+    """The steps of a cluster share its plan, its CAs and its credentials."""
+
+    plan: ClusterPlan
+    pki: Pki
+    owner_record: pulumi.Stash
+    """Holds `owner`. Every node depends on it, so it is deleted only with the whole cluster."""
+    root: RootCredentials
+    now: pulumi.Output[int]
+    """See `clock.read`."""
+    is_retained: bool
+    """Whether the cluster was given `retain_on_delete`."""
+
+    @property
+    def cluster(self) -> Cluster:
+        """Return the declared cluster."""
+        return self.plan.cluster
+
+    @property
+    def owner(self) -> pulumi.Output[str]:
+        """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""
+        return self.owner_record.output
+
+    def remember(
+        self,
+        kind: resource_names.Record,
+        value: pulumi.Input[Any],
+        opts: pulumi.ResourceOptions,
+        *,
+        permanent: bool = True,
+    ) -> pulumi.Stash:
+        """Register a record of the cluster; see `persisted_value`."""
+        name = resource_names.record(self.cluster.name, kind)
+        return persisted_value(name, value, permanent=permanent, opts=opts)

@@ -1,0 +1,70 @@
+"""One instance: its node and its files. `member` joins it and rolls it out."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.model import resource_types
+from etcd_component.plan.types import MemberPlan
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance import files, node
+from etcd_component.resources.steps.instance.steps import Steps
+
+
+@dataclass(frozen=True, slots=True)
+class Sources:
+    """Where the arguments of an instance come from."""
+
+    resources: Sequence[pulumi.Resource] = ()
+    address_is_output: bool = False
+
+
+class Instance(pulumi.ComponentResource):
+    """An etcd member on a node. Creating it joins the cluster, deleting it leaves."""
+
+    checked: pulumi.Resource
+    """Done when the node has passed its preflight; until then nothing is changed on it."""
+    certified: pulumi.Resource
+    """Done when certificate, key and CA bundle are installed."""
+    installed: Sequence[pulumi.Resource]
+    """Done when the node has all that etcd needs to start."""
+
+    def __init__(
+        self,
+        plan: MemberPlan,
+        context: ClusterContext,
+        sources: Sources,
+        after: Sequence[pulumi.Resource],
+        opts: pulumi.ResourceOptions,
+        *,
+        guard_order: pulumi.ResourceOptions,
+        backups: Sequence[pulumi.Resource],
+    ) -> None:
+        """Prepare the node, once all in `after` are done: everything but starting etcd.
+
+        `backups` are those that other voters take before this one.
+        """
+        model = plan.instance
+        super().__init__(resource_types.INSTANCE, model.name, None, opts)
+        self.steps = steps = Steps(self, plan, context)
+        self.checked = claimed = node.claim(steps, [*after, *sources.resources])
+        checked = node.removal_check(steps, claimed)
+        self.guard = node.guard(steps, checked, guard_order)
+        self.backed_up = files.back_up_first(steps, checked, backups)
+        ready = [checked, *self.backed_up]
+        child = pulumi.ResourceOptions(parent=self)
+        keeps = context.cluster.settings.keeps_certificates
+        certificate = context.plan.pki.certificates.members[model.name]
+        self.identity = None if keeps else context.pki.issue(certificate, child)
+        self.certified = files.certificate(steps, self.identity, ready)
+        # These ask the others about their versions, who accept a new address only in a certificate.
+        admitted = [self.certified] if plan.is_moving else []
+        binary = files.binary(steps, checked, ready, admitted)
+        self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
+        # Uninstalling the node removes the exporter and the timer of backups too.
+        self.service_options = steps.after(self.installed, deleted_with=claimed)
+        files.exporter(steps, self.service_options)
+        node.data_directory(steps, checked, address_is_output=sources.address_is_output)
+        if model.lost:
+            steps.freeze("move-start", "move", "backup", "defrag", "pigsty-paths")

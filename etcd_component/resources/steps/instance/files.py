@@ -1,0 +1,165 @@
+"""What is installed on a node: etcd, its certificate and configuration, exporter and timers."""
+
+from collections.abc import Sequence
+
+import pulumi
+
+from etcd_component.model import Backup, Defrag
+from etcd_component.model.resource_names import Step
+from etcd_component.render import backup as backup_files
+from etcd_component.render import defrag as defrag_files
+from etcd_component.render import exporter as exporter_files
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.steps.instance.steps import Steps
+from etcd_component.resources.steps.pki import Identity
+from etcd_component.resources.steps.root_password import login_line
+from etcd_component.shared.io.proxy import LOGIN_NAME
+from etcd_component.shared.protocol.sections import join_sections
+
+
+def back_up_first(
+    steps: Steps, checked: pulumi.Resource, earlier: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
+    """Take a backup before the version or a CA changes. `earlier` are those of other voters.
+
+    The first voter stores it in all targets, and each further one keeps another on its own disk.
+    """
+    cluster, opts = steps.cluster, steps.after([checked])
+    if not cluster.settings.backup:
+        return []
+    change = ("--change", backup_files.guarded(cluster))
+    if steps.model == cluster.voters[0]:
+        return [steps.run("backup-first", change, opts=opts)]
+    if steps.model.name not in steps.plan.backup_first.further_voters:
+        return []
+    if steps.plan.backup_first.is_due:
+        # One at a time, so that the snapshots never load the disks of a majority.
+        turn = ordering.unfinished(earlier).apply(lambda _: [checked])
+        opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
+    # Not `steps.command`: it would run again for a rejoin, and back up the data that is in doubt.
+    restored = [("--restored", str(number))] if (number := steps.plan.restore_number) else []
+    create = steps.subject.apply(
+        lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
+    )
+    return [steps.machine.run(steps.name("backup-first"), create=create, opts=opts)]
+
+
+def binary(
+    steps: Steps,
+    checked: pulumi.Resource,
+    after: Sequence[pulumi.Resource],
+    awaited: Sequence[pulumi.Resource],
+) -> pulumi.Resource:
+    """Install etcd once all in `after` are done. An upload waits only for `checked`.
+
+    It also waits for `awaited`, but does not depend on them.
+    """
+    model, settings = steps.model, steps.cluster.settings
+    options = [("--method", settings.install), ("--version", settings.version)]
+    if settings.install == "archive":
+        options.append(("--url", settings.archive_url))
+    stdin = steps.context.root.logins
+    if settings.install == "archive" and settings.proxy:
+        options += [
+            ("--proxy", settings.proxy),
+            *(("--no-proxy", each) for each in settings.no_proxy),
+        ]
+        if settings.proxy_login:
+            stdin = pulumi.Output.concat(stdin, login_line(LOGIN_NAME, settings.proxy_login))
+    if settings.install == "upload" and settings.archive_file is not None:
+        source = settings.archive_file_for(model.arch) or ""
+        # The provider uploads again only under another name; a new address is a new machine.
+        # In the login's own directory: where others can write, a link could be in its place.
+        path = f"etcd-{settings.version}-{model.name}-{model.node.address}{steps.generation}.tar.gz"
+        options.append(("--archive", path))
+        uploaded = steps.machine.upload(steps.name("archive"), source, path, steps.after([checked]))
+        after = [*after, uploaded]
+    for arch, sha256 in sorted(settings.archive_sha256.items()):
+        options.append((f"--sha256-{arch}", sha256))
+    # A snapshot is taken before an upgrade, which needs root.
+    opts = ordering.after(awaited, steps.after(after))
+    return steps.run("binary", *options, stdin=stdin, opts=opts)
+
+
+def certificate(
+    steps: Steps, identity: Identity | None, after: Sequence[pulumi.Resource]
+) -> pulumi.Resource:
+    """Install certificate and key, the CAs, the CRL and the keys of auth tokens.
+
+    Without an `identity`, the member keeps the certificate and the key that it has.
+    """
+    pki = steps.context.pki
+    files: dict[str, pulumi.Input[str]] = {
+        "ca.crt": pki.bundle,
+        **({"server.crt": identity.certificate, "server.key": identity.key} if identity else {}),
+        "revoked.crl": pki.crl.apply(lambda crl: f"{crl}\n"),
+    }
+    if key := pki.token_key:
+        files |= {"token.pub": key.public_key_pem, "token.key": key.private_key_pem}
+    # The CRL itself is on standard input, which a preview does not show.
+    revoked = pki.revoked.apply(lambda entries: [("--revoked", str(each)) for each in entries])
+    keep = [] if identity else ["--keep-certificate"]
+    text = pulumi.Output.all(**files).apply(join_sections)
+    return steps.run(
+        "tls", *keep, more=revoked, stdin=pulumi.Output.secret(text), opts=steps.after(after)
+    )
+
+
+def config(
+    steps: Steps, checked: pulumi.Resource, awaited: Sequence[pulumi.Resource]
+) -> pulumi.Resource:
+    """Install configuration and unit; the rollout restarts the member with them."""
+    version, texts = ("--version", steps.cluster.settings.version), steps.member.files
+    # Not secret: a preview shows which lines change.
+    stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})
+    opts = ordering.after(awaited, steps.after([checked]))
+    return steps.run("config", version, stdin=stdin, opts=opts)
+
+
+def _removable(
+    steps: Steps,
+    step: Step,
+    subcommand: str,
+    stdin: pulumi.Input[str] | None,
+    opts: pulumi.ResourceOptions,
+    *flags: str,
+) -> pulumi.Resource:
+    """Register a step whose deletion runs the same command with `--remove`."""
+    create, delete = steps.command(subcommand, *flags), steps.command(subcommand, "--remove")
+    return steps.machine.run(steps.name(step), create=create, delete=delete, stdin=stdin, opts=opts)
+
+
+def exporter(steps: Steps, opts: pulumi.ResourceOptions) -> None:
+    """Install the exporter of node metrics, unless its port is closed."""
+    if units := exporter_files.units(steps.cluster, steps.model):
+        _removable(steps, "exporter", "exporter", join_sections(units), opts)
+
+
+def pigsty_paths(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
+    """Provide Pigsty's files in /etc/etcd. From then on, `certificate` keeps them up to date.
+
+    It runs again with each new password of root, for `etcd.pass`.
+    """
+    if steps.cluster.settings.root_password_generation == 1:
+        return _removable(steps, "pigsty-paths", "pigsty-paths", None, opts)
+    logins = steps.context.root.logins
+    return _removable(steps, "pigsty-paths", "pigsty-paths", logins, opts, "--with-password")
+
+
+def backup_timer(
+    steps: Steps, backup: Backup, password: pulumi.Output[str], opts: pulumi.ResourceOptions
+) -> pulumi.Resource:
+    """Install the timer that takes backups; `password` is that of their user."""
+    settings = pulumi.Output.all(steps.context.owner, password).apply(
+        lambda known: backup_files.settings(steps.cluster, backup, steps.model, *known)
+    )
+    return _removable(steps, "backup", "backup-config", pulumi.Output.secret(settings), opts)
+
+
+def defrag_timer(
+    steps: Steps, defrag: Defrag, password: pulumi.Output[str], opts: pulumi.ResourceOptions
+) -> pulumi.Resource:
+    """Install the timer that defragments by rule; `password` is that of its user."""
+    kinds = [client.kind for client in steps.cluster.settings.clients]
+    settings = password.apply(lambda known: defrag_files.settings(defrag, known, kinds))
+    return _removable(steps, "defrag", "defrag-config", pulumi.Output.secret(settings), opts)

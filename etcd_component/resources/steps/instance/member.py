@@ -1,0 +1,160 @@
+"""An instance as a member: it joins, restarts, leaves, and removes others."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component import render
+from etcd_component.model import resource_names
+from etcd_component.model.resource_names import Step
+from etcd_component.plan.types import Removal
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import without_sudo
+from etcd_component.render.desired_state import SCHEMA
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.steps.instance import Instance
+from etcd_component.resources.steps.instance.steps import Steps
+
+
+def join(
+    instance: Instance, bootstrap: pulumi.Stash, after: Sequence[pulumi.Resource]
+) -> remote.Command:
+    """Bootstrap the cluster, join it, or rejoin, once all in `after` are done.
+
+    Done when the member runs in the cluster. The `output` of `bootstrap` is the cluster token,
+    then the founders as `name=peer-url`.
+    """
+    steps, cluster = instance.steps, instance.steps.cluster
+    learner = ["--learner"] if steps.model.learner else []
+    version, peers = ("--version", cluster.settings.version), ("--peers", steps.member.peers)
+    founding = bootstrap.output.apply(
+        lambda record: [("--founders", ",".join(record[1:])), ("--token", record[0])]
+    )
+    if adopting := steps.plan.adopting:
+        snapshot = ["--snapshot"] if steps.model == cluster.voters[0] else []
+        adopt = ("--adopt", adopting.cluster_id)
+        create = steps.command("join", *learner, version, peers, adopt, *snapshot)
+    elif not steps.plan.bootstrap.is_allowed:
+        create = steps.command("join", *learner, version, peers, "--new")
+    else:
+        create = steps.command("join", *learner, version, peers, more=founding)
+    rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []
+    opts = steps.after(
+        instance.installed,
+        # The peers at the time of the join do not matter later.
+        ignore_changes=["create"],
+        # When the whole cluster is destroyed, there is none to leave.
+        deleted_with=bootstrap,
+        protect=steps.is_protected,
+    )
+    # Without founders it can join or rejoin, but never bootstrap.
+    update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
+    name, logins = steps.name("member"), steps.context.root.logins
+    if steps.member.resumes_bootstrap:
+        # A founder that waited may begin with other values. They are not compared: an interrupted
+        # update has recorded the corrected ones, and the agent knows what it began with.
+        update = create
+    else:
+        as_founder = Scripts(create, create, leave)
+        update = steps.machine.reruns.line_unless_idle(name, update, as_founder, logins)
+    return steps.machine.run(
+        name,
+        create=create,
+        update=update,
+        delete=leave,
+        stdin=logins,
+        opts=ordering.after(after, opts),
+    )
+
+
+def remove(
+    instances: Mapping[str, Instance],
+    removal: Removal,
+    reason: Step,
+    after: Sequence[pulumi.Resource] = (),
+) -> pulumi.Resource:
+    """Remove a member whose machine is gone, through the node of another one.
+
+    `reason` is `lost`, or `former` for one that never joined.
+    """
+    through, name, peer_url = instances[removal.through], removal.name, removal.peer_url
+    steps, context = through.steps, through.steps.context
+    options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
+    # Once a lost member is removed, a node that has not joined yet must not try it again.
+    # The peers at the time of the removal do not matter later.
+    ignored = ["*" if removal.is_done else "create"]
+    return steps.machine.run(
+        resource_names.of_step(name, reason),
+        # Without this instance's name: `create` never changes, and may run on another node when
+        # this one is removed or lost in turn.
+        create=context.owner.apply(
+            lambda owner: steps.machine.agent(
+                "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
+            )
+        ),
+        stdin=context.root.logins,
+        opts=steps.after([*through.installed, *after], ignore_changes=ignored),
+    )
+
+
+def roll_out(
+    instance: Instance, after: Sequence[pulumi.Resource], awaited: Sequence[pulumi.Resource]
+) -> remote.Command:
+    """Restart the member, if needed, behind the health gate, once all in `after` are done.
+
+    It also waits for `awaited` to succeed, but does not depend on them.
+    """
+    steps, context = instance.steps, instance.steps.context
+    model, pki, texts = steps.model, context.pki, steps.member.files
+    keys = [pki.token_key.public_key_pem] if pki.token_key else []
+    target = pulumi.Output.all(pki.bundle, *keys).apply(
+        lambda pems: [("--to", render.fingerprint(*texts, *pems))]
+    )
+    version = ("--version", steps.cluster.settings.version)
+    create = steps.command("rollout", version, *steps.move, more=target)
+    desired = _desired(steps, create)
+    outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
+    if model.node.resource_ids:
+        outputs["resource_ids"] = _resource_ids(steps)
+    instance.register_outputs({key: steps.machine.derived(each) for key, each in outputs.items()})
+    opts = ordering.after(awaited, steps.after(after))
+    return steps.machine.run(
+        steps.name("rollout"), create=create, stdin=context.root.logins, opts=opts
+    )
+
+
+def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
+    """The desired state of an instance: `status` compares its node and its member with it.
+
+    It is registered before anything runs, so it is there after a failed update too. `rollout` is
+    the command line of its rollout, recorded without sudo: another person may log in next time. If
+    the state has a Command with it, the update has reached the member.
+    """
+    model = steps.model
+    return {
+        "schema": SCHEMA,
+        "cluster": steps.cluster.name,
+        "name": model.name,
+        "owner": steps.context.owner,
+        "version": steps.cluster.settings.version,
+        "quota": steps.cluster.settings.quota_bytes,
+        "learner": model.learner,
+        "repair": model.repair,
+        "rejoin": model.rejoin,
+        "data_dir": model.data_dir,
+        "client_url": model.client_url,
+        "peer_url": model.peer_url,
+        "program": agent_file.sha256(),
+        "rollout": rollout.apply(without_sudo),
+    }
+
+
+def _resource_ids(steps: Steps) -> Any:
+    """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
+    ids = steps.model.node.resource_ids
+    if pulumi.runtime.is_dry_run() and steps.member.node.changes_resource_ids:
+        return pulumi.Output.from_input(pulumi.UNKNOWN)
+    return sorted(filter(None, ids))

@@ -1,0 +1,175 @@
+"""The machine of an instance: its preflight, its claim, its guard and its data directory."""
+
+from collections.abc import Sequence
+from functools import partial
+
+import pulumi
+
+from etcd_component.model import resource_names, resource_types
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import if_present
+from etcd_component.remote_agent.timing_flags import timing_flags
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.guards import immutable_fields_guard
+from etcd_component.resources.steps import agent_delivery, fenced_machines
+from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.instance import unfinished_destroy
+from etcd_component.resources.steps.instance.steps import Steps
+
+
+def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
+    """Upload the agent, which checks the node and claims it for this instance."""
+    model = steps.model
+    # An address that is corrected before the instance has joined replaces the resource.
+    is_corrected = steps.member.node.corrects_address
+    subject = _unless_moved(steps)
+    own = pulumi.ResourceOptions(
+        ignore_changes=None if is_corrected else ["create"],
+        protect=steps.is_protected and not is_corrected,
+    )
+    return agent_delivery.claim(
+        steps.machine,
+        model.name,
+        scripts=lambda path: _scripts(steps, path, subject),
+        ready=subject,
+        options=lambda needed: steps.after([*needed, *after]),
+        more=ordering.after(unfinished_destroy.guard_again(steps), own),
+        generation=steps.generation,
+        first_address=steps.member.node.first_address,
+    )
+
+
+def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
+    """Return the subject of commands. It fails for a member that contradicts its origin."""
+    member = steps.member
+    recorded = persisted_value(
+        resource_names.origin(member.name),
+        [*member.node.origin],
+        permanent=not member.node.corrects_origin,
+        opts=pulumi.ResourceOptions(parent=steps.parent),
+    )
+
+    def checked(subject: Sequence[str], stashed: Sequence[str] | None) -> Sequence[str]:
+        immutable_fields_guard.require_match(member, stashed, steps.cluster.terms)
+        return subject
+
+    return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))
+
+
+def _scripts(
+    steps: Steps, path: pulumi.Output[str], subject: pulumi.Output[Sequence[str]]
+) -> Scripts:
+    model, settings = steps.model, steps.cluster.settings
+
+    ports = ("--client-port", str(model.client_port), "--peer-port", str(model.peer_port))
+    desired = [
+        *steps.raised,
+        ("--address", model.node.address, *ports),
+        *([("--listen-address", model.listen_address)] if model.listen_address else []),
+        ("--data", model.data_dir),
+        ("--method", settings.install),
+        *([("--uninstall-remove", "data")] if settings.rm_data else []),
+        *([("--uninstall-remove", "software")] if settings.rm_pkg else []),
+    ]
+    names = [("--cert-name", name) for name in model.cert_names]
+    if move := steps.member.move:
+        desired += [("--moved-to", model.node.address), *steps.move, *names]
+        names = []
+        if former := move.expects_data_from:
+            desired.append(("--moved-from", former))
+    # For the first run only, since changes of `create` are ignored. The peers know whether the
+    # cluster has removed the member whose data the node may hold.
+    once = ("--peers", steps.member.peers, "--quota", str(settings.quota_bytes))
+    now = steps.context.now if steps.member.node.is_new else 0
+    removal = [
+        *steps.raised,
+        *(["--remove-data"] if settings.rm_data else []),
+        *(["--remove-software"] if settings.rm_pkg else []),
+        *([] if settings.final_snapshot else ["--no-final-snapshot"]),
+    ]
+    first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
+    first += [("--service", name) for name in steps.cluster.services_of(model)]
+    first += timing_flags(steps.cluster)
+    if steps.member.node.needs_age:
+        first.append(("--needs-age",))
+    if adoption := steps.plan.adopting:
+        first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
+    line = partial(steps.machine.through_upload, path, subject)
+    return Scripts(
+        line("claim", agent_file.sha256(), first),
+        line("claim", agent_file.sha256(), desired),
+        line("uninstall", f"/etc/etcd/{model.cluster}/claim", removal),
+    )
+
+
+def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
+    """Keep a deletion from uninstalling a listed member, unless it destroys the whole cluster.
+
+    The engine decides that anew in each run, so a refused destroy leaves no permission behind.
+    Returns what the other steps of the node depend on. A destroy thus deletes this Command only
+    when the guards of all nodes have agreed, directly before the uninstalls.
+    """
+    model, machine, name = steps.model, steps.machine, steps.name("removal-check")
+    if (model.lost or model.is_absent) and not machine.reruns.has_command(name):
+        return claimed  # The node may keep the agent of a release that lacks the command.
+    return machine.run(
+        name,
+        create=None,
+        delete=steps.subject.apply(
+            lambda subject: machine.first_contact("removal-check", *subject, options=steps.raised)
+        ),
+        stdin=if_present(model.name),
+        opts=steps.after([claimed], deleted_with=steps.context.owner_record),
+    )
+
+
+def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions) -> pulumi.Resource:
+    """Have the node refuse its uninstall until this Command is deleted.
+
+    Only an adoption waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
+    """
+    machine, settings = steps.machine, steps.cluster.settings
+
+    def line(*flags: str | Sequence[str]) -> pulumi.Output[str]:
+        options = [*steps.raised, *flags]
+        return steps.subject.apply(
+            lambda subject: machine.first_contact("guard", *subject, options=options)
+        )
+
+    snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
+    fenced = fenced_machines.guard_options(steps.context)
+    return machine.run(
+        steps.name("guard"),
+        create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot, *fenced),
+        delete=line("--remove", *snapshot),
+        stdin=if_present(steps.model.name),
+        opts=pulumi.ResourceOptions.merge(steps.after([checked]), order),
+    )
+
+
+def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output: bool) -> None:
+    """Register a resource whose name says what happens to the data, in place of the recorded one.
+
+    It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
+    """
+    model, recorded = steps.model, steps.member.node.data_notices
+    machine = f" on {resource_names.without_separator(model.node.address)}"
+    if address_is_output and not any(f"{machine}, " in each for each in recorded):
+        # A saved plan has every name, but not the address of a new machine. Later updates keep the
+        # name as it is.
+        machine = ""
+    fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
+    if steps.plan.adopting and steps.cluster.settings.rm_data:
+        # True before and after: the update that finishes the adoption leaves this name.
+        fate = "deleted with it only after a finished adoption"
+    if model.lost:
+        fate = resource_names.LOST_DATA
+    elif steps.context.is_retained:
+        fate = "kept"
+    name = f"{model.name}: {model.data_dir}{machine}, {fate}"
+    # Renamed, not replaced: a preview must not show data as deleted that stay.
+    aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
+    # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
+    opts = steps.after([checked], protect=steps.is_protected, aliases=aliases)
+    pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

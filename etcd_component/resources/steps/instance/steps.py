@@ -1,0 +1,129 @@
+"""What all Commands of one instance have in common: name, options and command line."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.model import resource_names
+from etcd_component.model.resource_names import Step
+from etcd_component.plan.types import ClusterPlan, MemberPlan
+from etcd_component.render import NODE_PROGRAM
+from etcd_component.resources.steps.commands import Machine
+from etcd_component.resources.steps.context import ClusterContext
+
+Options = Sequence[str | Sequence[str]]
+"""Flags of the agent, or flags with their values."""
+
+
+def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
+    """Return the steps whose work may be undone, although none of their inputs changes."""
+    # Guarding a node again empties the fence's list, which only the guard itself brings back.
+    guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
+    if member.node.is_half_removed:
+        return "login", "agent", "node", *guard
+    # After a reverted edit Pulumi sees no change in the rollout, although the node has other files.
+    return ("rollout", *guard) if member.repeats_rollout else guard
+
+
+class Steps:
+    """An instance as its Commands see it."""
+
+    def __init__(
+        self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext
+    ) -> None:
+        """`parent` is the instance's component."""
+        plan, model = context.plan, member.instance
+        self.parent, self.model, self.context = parent, model, context
+        self.plan, self.member, self.cluster = plan, member, plan.cluster
+        self.machine = Machine(
+            model.node,
+            NODE_PROGRAM,
+            lost=model.lost,
+            terms=context.cluster.terms,
+            must_run=[*map(self.name, _to_run_again(plan, member))],
+            defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
+        )
+        self.is_protected = self.cluster.settings.safeguard and not model.lost
+        self.subject = context.owner.apply(
+            lambda owner: ("--cluster", model.cluster, "--name", model.name, "--owner", owner)
+        )
+        """The first options of every command: which instance of which stack it is for."""
+
+    def name(self, step: Step) -> str:
+        """The logical name of a step."""
+        return resource_names.of_step(self.model.name, step)
+
+    def after(self, resources: Sequence[pulumi.Resource], **more: Any) -> pulumi.ResourceOptions:
+        """Options of a child that depends on `resources`; `more` are other resource options."""
+        # Resources of a lost or absent machine stay in the state as they are.
+        frozen = ["*"] if self.model.lost or self.model.is_absent else None
+        return pulumi.ResourceOptions(
+            parent=self.parent, depends_on=list(resources), ignore_changes=frozen
+        ).merge(pulumi.ResourceOptions(**more))
+
+    def command(
+        self,
+        subcommand: str,
+        *options: str | Sequence[str],
+        more: pulumi.Output[Options] | None = None,
+    ) -> pulumi.Output[str]:
+        """A command line of the agent. `more` are options that other resources yield."""
+
+        def line(subject: Sequence[str], last: Options = ()) -> str:
+            return self.machine.agent(subcommand, subject, *self.raised, *options, *last)
+
+        if more is None:
+            return self.subject.apply(line)
+        return pulumi.Output.all(self.subject, more).apply(lambda known: line(*known))
+
+    def run(
+        self,
+        step: Step,
+        *options: str | Sequence[str],
+        opts: pulumi.ResourceOptions,
+        more: pulumi.Output[Options] | None = None,
+        stdin: pulumi.Input[str] | None = None,
+    ) -> remote.Command:
+        """Register a step that runs the agent's command of the same name."""
+        create = self.command(step, *options, more=more)
+        return self.machine.run(self.name(step), create=create, stdin=stdin, opts=opts)
+
+    def freeze(self, *steps: Step) -> None:
+        """Leave these Commands in the state as they are, whatever the machine is like now."""
+        frozen = self.after([], ignore_changes=["*"])
+        for step in steps:
+            if self.machine.reruns.has_command(self.name(step)):
+                self.machine.run(self.name(step), create=None, opts=frozen)
+            elif self.machine.reruns.copied_to(self.name(step)):
+                self.machine.freeze_copy(self.name(step), frozen)
+
+    @property
+    def raised(self) -> Options:
+        """Rejoin, repair and restore, in every command.
+
+        Raising one runs all commands again, on a machine that may lack anything.
+        """
+        model, restored = self.model, self.plan.restore_number
+        numbers = [("--rejoin", model.rejoin), ("--repair", model.repair), ("--restored", restored)]
+        return [(flag, str(number)) for flag, number in numbers if number]
+
+    @property
+    def move(self) -> Options:
+        """The number of its last move, if any.
+
+        With it, a step also runs for the return to an address that the state still has for it.
+        """
+        number = self.member.move_number
+        return [("--move", str(number))] if number else []
+
+    @property
+    def generation(self) -> str:
+        """Suffix of uploaded files, which are uploaded again for a rejoin, a repair or a restore.
+
+        A machine that rejoins has an empty disk, and the others may lack anything.
+        """
+        model, restored = self.model, self.plan.restore_number
+        numbers = [("", model.rejoin), ("repair-", model.repair), ("restore-", restored)]
+        return "".join(f"-{label}{number}" for label, number in numbers if number)

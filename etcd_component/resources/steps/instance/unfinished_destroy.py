@@ -1,0 +1,87 @@
+"""The steps of an update that takes back an unfinished destroy.
+
+A destroy deletes the Commands that make a member leave and that guard its node long before it
+uninstalls anything. If it fails in between, the members serve on, but deleting the resource of a
+node would erase one. These steps stand in for the deleted ones.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+
+import pulumi
+
+from etcd_component.advice.remedy import UP, Action, Manual, Remedy
+from etcd_component.advice.text import Text, render
+from etcd_component.model import resource_names
+from etcd_component.remote_agent.command_line import if_claimed
+from etcd_component.render import NODE_PROGRAM
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.commands import Machine
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance.steps import Steps
+
+
+def guard_again(steps: Steps) -> list[pulumi.Resource]:
+    """Have a member's node refuse its uninstall again; what the node's resource must wait for.
+
+    The guard itself depends on that resource, so it would come too late for a replacement. The step
+    stays in the state afterwards, and runs again only after another unfinished destroy.
+    """
+    if not steps.member.node.needs_guard_first:
+        steps.freeze("reguard")
+        return []
+    options = ["--safeguard"] if steps.is_protected else []
+    command = steps.machine.run(
+        steps.name("reguard"),
+        create=steps.subject.apply(
+            lambda subject: steps.machine.first_contact("guard", *subject, options=options)
+        ),
+        # The time is what makes it run again.
+        stdin=pulumi.Output.format("{}# {}\n", if_claimed(), steps.context.now),
+        opts=steps.after([], hide_diffs=["stdin"]),
+    )
+    return [command]
+
+
+def leave(
+    context: ClusterContext, after: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
+) -> list[pulumi.Resource]:
+    """Have the members whose lines were deleted leave, one at a time, once all in `after` are done.
+
+    Raises RunError if the state does not show how to reach one.
+    """
+    plan, cluster = context.plan, context.cluster
+    if not plan.unfinished_destroy:
+        return []
+    done: list[pulumi.Resource] = []
+    for member in plan.undeclared:
+        name, node = member.name, member.node
+        if node is None:
+            raise display.run_error(render(_unknown_login(name), cluster.terms))
+        machine = Machine(node, NODE_PROGRAM, lost=False, terms=cluster.terms)
+        command = machine.run(
+            resource_names.of_step(name, "leave"),
+            create=context.owner.apply(partial(_leave_line, machine, cluster.name, name)),
+            stdin=context.root.logins,
+            opts=ordering.after([*after, *done], opts),
+        )
+        done.append(command)
+    return done
+
+
+def _leave_line(machine: Machine, cluster: str, name: str, owner: str) -> str:
+    return machine.agent("leave", ("--cluster", cluster, "--name", name, "--owner", owner))
+
+
+def _unknown_login(name: str) -> Text:
+    return Text(
+        "{name} cannot leave after an unfinished destroy, because its login in the state cannot"
+        " be decrypted. Fix: {fix}",
+        name=name,
+        fix=Remedy(
+            "{restore}, run {up}, and then remove it again",
+            restore=Manual(Action.UNDO_EDIT, f"declare {name} again", name),
+            up=UP,
+        ),
+    )

@@ -1,0 +1,124 @@
+"""The leader's zone: each node learns its voters, and an update ends with the leader there.
+
+That last handover is no Command. A Command would not run again after an election, which changes
+none of its inputs, and it would fail the update if its machine were down.
+"""
+
+import asyncio
+from collections.abc import Iterable, Sequence
+
+import pulumi
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text, render
+from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_placeholder
+from etcd_component.model import Cluster
+from etcd_component.model.zones import Zones
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering, rerun_triggers, run
+from etcd_component.resources.messages import display, node_warnings
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance import Instance
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.state import results
+from etcd_component.status.collect import nodes
+
+_SECONDS = 90
+"""More than the time limit of `place-leader`."""
+
+
+def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
+    """Tell each node which voters its handovers prefer; nothing without a leader's zone."""
+    zones = Zones.of(plan.cluster)
+    voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
+    commands: list[pulumi.Resource] = []
+    for instance in instances:
+        steps, name = instance.steps, instance.steps.name("leader-zone")
+        # A member that leaves still needs the file, which its uninstall removes.
+        opts = steps.after([instance.checked], deleted_with=instance.checked)
+        if steps.model.lost:
+            steps.freeze("leader-zone")
+        elif steps.model.is_absent or steps.model.keeps_preference:
+            if steps.machine.reruns.has_command(name):
+                frozen = opts.merge(pulumi.ResourceOptions(ignore_changes=["*"]))
+                steps.machine.run(name, create=None, opts=frozen)
+        elif zones.leader:
+            create = steps.command("leader-zone", *(("--voter", each) for each in voters))
+            command = steps.machine.run(
+                name,
+                create=create,
+                delete=steps.command("leader-zone", "--remove"),
+                opts=opts,
+            )
+            commands.append(command)
+    return commands
+
+
+def with_leader_placed(
+    context: ClusterContext, steps: Sequence[pulumi.Resource]
+) -> pulumi.Input[Sequence[pulumi.Resource]]:
+    """The `steps`, known once the leadership was handed to its zone after their success.
+
+    Pulumi deletes later, so a member that leaves is no longer the leader by then.
+    """
+    cluster = context.cluster
+    voters = Zones.of(cluster).preferred(each.name for each in cluster.voters if not each.is_absent)
+    if not voters or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+        return steps
+    line = run.current().invoked.line
+    if not line.is_whole_update:
+        return steps
+
+    async def place() -> Sequence[pulumi.Resource]:
+        failed = await ordering.unfinished(steps).future()
+        owner, logins = await context.owner.future(), await context.root.logins.future()
+        if failed or not (owner and logins):
+            return steps
+        ran = [await rerun_triggers.has_run(step) for step in steps]
+        # Pulumi does not see the handover, and would certify that the cluster is unchanged.
+        if any(ran) or not line.limits_changes:
+            await _place_and_report(cluster, voters, owner, logins)
+        return steps
+
+    return pulumi.Output.from_input(place())
+
+
+async def _place_and_report(
+    cluster: Cluster, voters: Sequence[str], owner: str, logins: str
+) -> None:
+    zone = cluster.settings.leader_zone
+    try:
+        leader = await asyncio.to_thread(_place, cluster, voters, owner, logins)
+    except (InspectionError, OSError) as error:
+        warning = Text(
+            "cluster {name}: the leadership was not handed to zone {zone} ({reason}). {fix}",
+            name=cluster.name,
+            zone=zone,
+            reason=str(error),
+            fix=Remedy("Run {up} again when a voter there is healthy, without a plan", up=UP),
+        )
+        display.warn(render(warning, cluster.terms))
+    else:
+        if leader:
+            display.info(f"Cluster {cluster.name}: {leader} in zone {zone} took over as leader.")
+
+
+def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:
+    """The new leader; empty if one of the `voters` leads already. Raises InspectionError."""
+    options = [word for name in voters for word in ("--voter", name)]
+    faults = []
+    for voter in (each for each in cluster.voters if each.name in voters):
+        words = ["place-leader", "--cluster", cluster.name, "--name", voter.name, "--owner", owner]
+        try:
+            output = nodes.run_agent(
+                voter.node.login, [*words, *options], _SECONDS, logins.encode()
+            )
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
+            continue
+        node_warnings.show(run.current(), f"{voter.name}-place-leader", output)
+        if result := results.decode(output):
+            return result.new_leader
+        faults.append(f"{voter.name}: its login did not run the agent")
+    raise InspectionError("; ".join(faults))

@@ -1,0 +1,166 @@
+"""These resources install and start the monitor, in the order of an update."""
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+import pulumi
+
+from etcd_component.model import resource_names
+from etcd_component.monitoring import bundle
+from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.plan.monitor.types import DeclaredMonitor
+from etcd_component.remote_agent import agent_file
+from etcd_component.render import MONITOR_PROGRAM, fingerprint
+from etcd_component.resources.engine import ordering, random_values
+from etcd_component.resources.engine.placeholders import masked
+from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.steps import agent_delivery, pki
+from etcd_component.resources.steps.cluster_resources import ClusterResources
+from etcd_component.resources.steps.commands import Machine
+from etcd_component.shared.machine.monitor_paths import HTTP_USER
+from etcd_component.shared.protocol.sections import join_sections
+
+
+class MonitorResources:
+    """This class registers the children of a `Monitor`."""
+
+    values: Sequence[str | pulumi.Output[str]]
+    """Users reach the monitor with this URL, CA, user and password."""
+
+    def __init__(
+        self,
+        parent: pulumi.Resource,
+        plan: DeclaredMonitor,
+        clusters: Sequence[ClusterResources],
+        sources: Sequence[pulumi.Resource],
+    ) -> None:
+        """The program's resources in `sources` make the monitor's machine."""
+        self._parent, self._plan, self._sources = parent, plan, sources
+        model = plan.model
+        # Resources of a lost machine stay in the state as they are, and are deleted from it alone.
+        self._frozen = pulumi.ResourceOptions(
+            ignore_changes=["*"] if model.lost else None, retain_on_delete=model.lost or None
+        )
+        self._model = model
+        self._clusters = clusters
+        self._machine = Machine(model.node, MONITOR_PROGRAM, lost=model.lost, terms=model.terms)
+        # Another machine is another monitor: the former one is uninstalled.
+        self._name = resource_names.monitor_on(model.node.address)
+
+        self._create_credentials(resource_names.MONITOR)
+        monitored = [MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in clusters]
+        config = _complete(plan.files)
+        dashboards = _complete(bundle.vmui_dashboards(monitored))
+        claimed = self._child([self._claim_node()])
+        # Dashboards are thousands of lines of JSON.
+        hidden = claimed.merge(pulumi.ResourceOptions(hide_diffs=["stdin"]))
+        installed = [
+            self._run("software", claimed),
+            self._run("dashboards", hidden, dashboards),
+            self._run("secrets", claimed, self._secrets()),
+            # Not secret: a preview shows which targets and rules change.
+            self._run("config", claimed, config, ("--data", model.data_dir)),
+        ]
+        self._serve(config, installed)
+
+    def _child(self, after: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+        return pulumi.ResourceOptions(parent=self._parent, depends_on=list(after)).merge(
+            self._frozen
+        )
+
+    def _create_credentials(self, name: str) -> None:
+        """Create the stack's ID, and a password and a certificate if others can connect."""
+        child = pulumi.ResourceOptions(parent=self._parent)
+        owner = random_values.stash(f"{name}-owner", random_values.identifier, child)
+        self._owner = owner.output.apply(lambda text: ("--owner", text))
+        self.values = self._model.url, "", "", ""
+        self._own_secrets: dict[str, pulumi.Input[str]] = {}
+        if not self._model.is_local:
+            stash = random_values.stash(f"{name}-password", random_values.password, child)
+            ca, certificate, key = pki.listener(self._plan, name, self._parent)
+            self.values = self._model.url, ca, HTTP_USER, stash.output
+            self._own_secrets = {
+                "tls/ca.crt": ca,
+                "tls/server.crt": certificate,
+                "tls/server.key": key,
+                "login/password": stash.output.apply(lambda password: f"{password}\n"),
+            }
+
+    def _run(
+        self,
+        step: resource_names.Step,
+        opts: pulumi.ResourceOptions,
+        files: pulumi.Input[str] | None = None,
+        *options: Sequence[str],
+    ) -> pulumi.Resource:
+        """Run the agent's command `step`, or install the `files` of that kind."""
+        command, kind = (step, []) if files is None else ("files", [("--kind", step)])
+        create = self._owner.apply(
+            lambda owner: self._machine.agent(command, owner, *kind, *options)
+        )
+        name = resource_names.of_step(self._name, step)
+        return self._machine.run(name, create=create, stdin=files, opts=opts)
+
+    def _claim_node(self) -> pulumi.Resource:
+        """Upload the agent, which checks the machine and claims it for this stack's monitor."""
+        model = self._model
+        options = [
+            ("--listen", model.listen_address),
+            ("--port", str(model.port)),
+            ("--alerts-port", str(model.alerts_port)),
+            ("--data", model.data_dir),
+            *([("--uninstall-remove", "data")] if model.rm_data else []),
+        ]
+        removal = ["--remove-data"] if model.rm_data else []
+
+        def scripts(path: pulumi.Output[str]) -> Scripts:
+            line = partial(self._machine.through_upload, path, self._owner)
+            return Scripts(
+                create=line("claim", agent_file.sha256(), options),
+                delete=line("uninstall", "/etc/etcd-monitor/owner", removal),
+            )
+
+        safeguard = any(cluster.model.settings.safeguard for cluster in self._clusters)
+        protect = safeguard and model.rm_data and not model.lost
+        steps = [step for cluster in self._clusters for step in cluster.steps]
+        # Renamed, not replaced: nothing is uninstalled at the former address.
+        former = model.former_address and resource_names.monitor_on(model.former_address)
+        aliases = [pulumi.Alias(name=resource_names.of_step(former, "node"))] if former else None
+        return agent_delivery.claim(
+            self._machine,
+            self._name,
+            scripts=scripts,
+            ready=self._owner,
+            options=lambda after: ordering.after(steps, self._child([*after, *self._sources])),
+            more=pulumi.ResourceOptions(protect=protect or None, aliases=aliases),
+            first_address=self._plan.first_address,
+        )
+
+    def _secrets(self) -> pulumi.Output[str]:
+        monitored = pulumi.Output.all(*(cluster.monitored for cluster in self._clusters))
+        files = pulumi.Output.all(monitored.apply(bundle.certificates), self._own_secrets)
+        return pulumi.Output.secret(files.apply(lambda known: _complete(known[0] | known[1])))
+
+    def _serve(self, config: str, installed: Sequence[pulumi.Resource]) -> None:
+        """Start the services, and restart them when the configuration changes.
+
+        They reload certificates by themselves. The Command then checks that all targets accept
+        them, so it runs again when one changes.
+        """
+        authorities = [cluster.ca_cert for cluster in self._clusters]
+        certificates = [cluster.monitoring_client.certificate for cluster in self._clusters]
+
+        def line(known: Sequence[Any]) -> str:
+            owner, text, *pems = known
+            options = ("--of", fingerprint(text)), ("--after", fingerprint(*pems))
+            return self._machine.agent("serve", owner, *options)
+
+        known = pulumi.Output.all(self._owner, masked(config), *authorities, *certificates)
+        name = resource_names.of_step(self._name, "serve")
+        self._machine.run(name, create=known.apply(line), opts=self._child(installed))
+
+
+def _complete(files: Mapping[str, str]) -> str:
+    """Append an empty section `end`, without which the agent refuses the files as cut off."""
+    return join_sections({**files, "end": ""})

@@ -1,0 +1,301 @@
+"""These resources are the CAs, certificates and keys of clusters and of the monitor."""
+
+import base64
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import chain
+
+import pulumi
+import pulumi_tls as tls
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, render
+from etcd_component.model import (
+    EXTERNAL,
+    Authority,
+    Cluster,
+    Instance,
+    resource_names,
+    resource_types,
+)
+from etcd_component.plan.monitor.types import DeclaredMonitor
+from etcd_component.plan.pki.types import CertificatePlan, GeneratedCa, PkiPlan, Validity
+from etcd_component.render import crl, csr
+from etcd_component.resources.engine import run
+from etcd_component.resources.engine.placeholders import derived, masked
+from etcd_component.resources.messages import certificate_expiry, display
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
+from etcd_component.state import formats
+
+_HOURS = 24
+_CA, _LEAF = resource_types.CA_CERTIFICATE, resource_types.CERTIFICATE
+_ORGANISATION = "etcd"
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """A certificate and its key, PEM, and the resource that issues the certificate."""
+
+    certificate: pulumi.Output[str]
+    key: pulumi.Output[str]
+    resource: tls.LocallySignedCert
+    serial: pulumi.Output[str]
+    """The certificate's serial number, lower-case hex without leading zeros."""
+
+
+@dataclass(frozen=True, slots=True)
+class Revoked:
+    """A revoked certificate."""
+
+    label: str
+    """`CLIENT:GENERATION`; empty for one that was revoked by its serial number."""
+    serial: str
+    """As in `Identity`."""
+
+    def __str__(self) -> str:
+        return f"{self.label}={self.serial}" if self.label else self.serial
+
+
+@dataclass(frozen=True, slots=True)
+class _Authority:
+    certificate: pulumi.Output[str]
+    key: pulumi.Output[str] | None
+    """None for an external CA that is configured without its key: it cannot sign."""
+
+
+class Pki(pulumi.ComponentResource):
+    """The CAs of a cluster, generated once or external, and the certificates they issue."""
+
+    bundle: pulumi.Output[str]
+    """PEM certificates of all trusted CAs."""
+    token_key: tls.PrivateKey | None = None
+    """Signs and verifies auth tokens on all members; None unless `etcd_auth_token` is `jwt`."""
+    revoked: pulumi.Output[list[str]]
+    """All revocations, as a preview and the result of a node name them."""
+    crl: pulumi.Output[str]
+    """The same as a certificate revocation list: DER, in base64."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        plan: PkiPlan,
+        revoked: Sequence[pulumi.Output[list[Revoked]]],
+        opts: pulumi.ResourceOptions,
+    ) -> None:
+        """Generate the trusted CAs that are not external. `revoked` has a list for each client."""
+        super().__init__(resource_types.PKI, cluster.name, None, opts)
+        self._cluster, self._plan, self._settings = cluster, plan, cluster.settings
+        trusted = self._settings.authorities
+        authorities: dict[Authority, _Authority] = {
+            each.number: self._generate(each) for each in plan.trust.generated
+        }
+        if EXTERNAL in trusted:
+            authorities[EXTERNAL] = self._external()
+        self._signer = authorities[self._settings.issuer]
+        self.bundle = pulumi.Output.all(*(authorities[each].certificate for each in trusted)).apply(
+            lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems)
+        )
+        if name := plan.token_key.name:
+            self.token_key = _key(name, pulumi.ResourceOptions(parent=self, protect=False))
+        by_serial = [Revoked("", serial) for serial in self._settings.revoked]
+        self._listed = pulumi.Output.all(*revoked).apply(
+            lambda by_client: [*chain.from_iterable(by_client), *by_serial]
+        )
+        planned = plan.revocations
+        # Without their serial numbers, which would let a command line grow for ever.
+        labels = planned.ended_labels.values()
+        self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
+        ended = [*chain.from_iterable(planned.ended.values())]
+        serials = self._listed.apply(lambda listed: [*(each.serial for each in listed), *ended])
+        self.crl = pulumi.Output.all(self._signer.certificate, self._signer.key, serials).apply(
+            lambda known: _crl(*known)
+        )
+        record = {
+            "ended": dict(planned.ended),
+            "labels": list(planned.labels),
+            "incomplete_cas": list(planned.incomplete_cas),
+        }
+        self.register_outputs(
+            {"format": formats.CURRENT, "bundle": self.bundle, "revocations": record}
+        )
+
+    @property
+    def secret(self) -> pulumi.Output[str]:
+        """The key of the CA that issues certificates, from which other secrets can be derived."""
+        assert self._signer.key is not None
+        return pulumi.Output.secret(self._signer.key)
+
+    def _external(self) -> _Authority:
+        pem, key = self._settings.ca_cert or "", self._settings.ca_key
+        subject = render(Text("the CA in {etcd_ca_cert}"), self._cluster.terms)
+        certificate_expiry.warn_pem(subject, pem, _ROTATE)
+        return _Authority(
+            pulumi.Output.from_input(pem),
+            None if key is None else pulumi.Output.secret(masked(key)),
+        )
+
+    def _generate(self, ca: GeneratedCa) -> _Authority:
+        number = ca.number
+        name = resource_names.generated_ca(self._cluster.name, number)
+        # Only the CA that signs is protected: in a rotation the other one is deleted.
+        signs = number == self._settings.issuer
+        child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
+        key = _key(name, child)
+        # An expired or postdated certificate is replaced, and keeps its key. Another validity must
+        # not replace a valid one, because all members would restart.
+        own = (
+            pulumi.ResourceOptions(protect=False)
+            if ca.is_renewed
+            else pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
+        )
+        unit = LOGIN_UNIT if number in self._plan.trust.for_logins else None
+        certificate = tls.SelfSignedCert(
+            name,
+            private_key_pem=key.private_key_pem,
+            subject=tls.SelfSignedCertSubjectArgs(
+                common_name=name, organization=_ORGANISATION, organizational_unit=unit
+            ),
+            allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
+            validity_period_hours=_hours(ca.validity, _CA, name),
+            is_ca_certificate=True,
+            set_subject_key_id=True,
+            opts=pulumi.ResourceOptions.merge(child, own),
+        )
+        certificate_expiry.warn(
+            f"CA {number} of cluster {self._cluster.name}", certificate.validity_end_time, _ROTATE
+        )
+        return _Authority(certificate.cert_pem, key.private_key_pem)
+
+    def issue(self, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> Identity:
+        """Register a key and its certificate.
+
+        That of a member is for both its ports and for client use, because peers and the gRPC
+        gateway present their server certificate.
+        """
+        name, member = plan.name, plan.holder if isinstance(plan.holder, Instance) else None
+        subject = {"common_name": plan.subject}
+        if not plan.has_common_name:
+            subject = {"common_name": "", "unit": plan.subject}
+        key = _key(plan.key_name, opts)
+        if plan.changes_signer:
+            # The provider would keep the certificate if the former CA's text was not strict PEM.
+            opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
+        # Made from a secret, but not secret itself.
+        request = pulumi.Output.unsecret(
+            key.private_key_pem.apply(
+                lambda pem: csr.request(
+                    pem,
+                    **subject,
+                    organisation=_ORGANISATION,
+                    dns_names=member.dns_names if member else (),
+                    ip_addresses=member.ip_addresses if member else (),
+                )
+            )
+        )
+        names = member and str(member.cert_names)
+        hours = _hours(plan.validity, _LEAF, name)
+        certificate = tls.LocallySignedCert(
+            name,
+            ca_cert_pem=self._signer.certificate,
+            ca_private_key_pem=self._signer.key,
+            cert_request_pem=derived(names, request),
+            allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
+            validity_period_hours=derived(names, hours),
+            early_renewal_hours=self._settings.cert_renew_days * _HOURS,
+            set_subject_key_id=True,
+            opts=opts,
+        )
+        terms = self._cluster.terms
+        renew = render(_RENEW, terms)
+        certificate_expiry.warn(f"the certificate of {name}", certificate.validity_end_time, renew)
+        # The provider's ID of a certificate is its serial number, in decimal.
+        serial = certificate.id.apply(lambda number: f"{int(number):x}")
+        pem = pulumi.Output.all(certificate.cert_pem, serial, self._listed)
+        return Identity(
+            pem.apply(lambda known: _require_not_revoked(name, terms, *known)),
+            pulumi.Output.secret(key.private_key_pem),
+            certificate,
+            serial,
+        )
+
+
+def listener(
+    plan: DeclaredMonitor, name: str, parent: pulumi.Resource
+) -> Sequence[pulumi.Output[str]]:
+    """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
+    child = pulumi.ResourceOptions(parent=parent)
+    authority = _key(f"{name}-ca", child)
+    ca = tls.SelfSignedCert(
+        f"{name}-ca",
+        private_key_pem=authority.private_key_pem,
+        subject=tls.SelfSignedCertSubjectArgs(
+            common_name="etcd-monitor-ca", organization=_ORGANISATION
+        ),
+        allowed_uses=["cert_signing", "digital_signature"],
+        validity_period_hours=_hours(plan.ca_validity, _CA, f"{name}-ca"),
+        is_ca_certificate=True,
+        set_subject_key_id=True,
+        opts=child,
+    )
+    key = _key(name, child)
+    request = tls.CertRequest(
+        name,
+        private_key_pem=key.private_key_pem,
+        subject=tls.CertRequestSubjectArgs(common_name="etcd-monitor", organization=_ORGANISATION),
+        dns_names=list(plan.model.dns_names),
+        ip_addresses=list(plan.model.ip_addresses),
+        opts=child,
+    )
+    certificate = tls.LocallySignedCert(
+        name,
+        ca_cert_pem=ca.cert_pem,
+        ca_private_key_pem=authority.private_key_pem,
+        cert_request_pem=request.cert_request_pem,
+        allowed_uses=["digital_signature", "server_auth"],
+        validity_period_hours=_hours(plan.certificate_validity, _LEAF, name),
+        early_renewal_hours=_MONITOR_RENEW_DAYS * _HOURS,
+        set_subject_key_id=True,
+        opts=child,
+    )
+    return ca.cert_pem, certificate.cert_pem, pulumi.Output.secret(key.private_key_pem)
+
+
+_MONITOR_RENEW_DAYS = 400
+
+_RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
+_ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
+
+
+def _hours(validity: Validity, kind: str, name: str) -> int:
+    """Return the planned validity, or another if a saved plan expects a new certificate.
+
+    A saved plan that has left the names open has left the validity open too. The engine then
+    demands the replacement, even if the names turn out to be the same.
+    """
+    saved = run.current().saved_plan
+    is_expected = saved and saved.may_change(kind, name, "validityPeriodHours")
+    return validity.hours_to_reissue if is_expected else validity.hours
+
+
+def _require_not_revoked(
+    name: str, terms: Terms, pem: str, serial: str, revoked: Sequence[Revoked]
+) -> str:
+    if serial in {entry.serial for entry in revoked}:
+        refusal = Text(
+            "{etcd_revoked} lists {serial}, the current certificate of {name}. Fix: renew it"
+            " in the same edit: raise {etcd_cert_generation}, or the client's own"
+            " cert_generation",
+            serial=serial,
+            name=name,
+        )
+        raise display.run_error(render(refusal, terms))
+    return pem
+
+
+def _crl(ca_cert: str, ca_key: str, serials: Sequence[str]) -> str:
+    signed = crl.signed(ca_cert, ca_key, (int(serial, 16) for serial in serials))
+    return base64.b64encode(signed).decode()
+
+
+def _key(name: str, opts: pulumi.ResourceOptions) -> tls.PrivateKey:
+    return tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=opts)

@@ -1,0 +1,177 @@
+"""A restore of the whole cluster: the agent's steps in their order, once for each number.
+
+One member, the seed, restores the backup while the cluster serves. Then the others stop, the seed
+switches to the restored data, and the others join it as new members.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component.model import Cluster
+from etcd_component.model.backup import Restore
+from etcd_component.model.resource_names import RESTORE_STEPS, Step
+from etcd_component.plan.types import RestorePlan
+from etcd_component.remote_agent.command_line import DIRECTORY
+from etcd_component.render import access, root_certificate
+from etcd_component.render.backup import settings, stores
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.steps import restore_readings
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance import Instance
+from etcd_component.shared.restore.sources import OWN
+
+
+def _peers(cluster: Cluster) -> tuple[str, str]:
+    return "--peers", ",".join(f"{each.name}={each.peer_url}" for each in cluster.present)
+
+
+def register(
+    context: ClusterContext,
+    instances: Mapping[str, Instance],
+    passwords: Mapping[str, pulumi.Output[str]],
+    after: Sequence[pulumi.Resource],
+) -> list[remote.Command]:
+    """Register the steps of `etcd_restore`.
+
+    Returns the seed's `restore-switch` first, then the last step of each other member; after them,
+    members can join the restored cluster.
+
+    Root and the users get the stack's passwords, whatever they were in the backup. A restore that
+    is done stays in the state as it is, whatever happens to the machines.
+    """
+    cluster, restore, root = context.cluster, context.plan.restore, context.root
+    if restore is None:
+        if cluster.settings.restore:
+            # If they were gone, a preview without an edit would say that it deletes something.
+            for instance in instances.values():
+                instance.steps.freeze(*RESTORE_STEPS, "restore-snapshot")
+        return []
+    first, wanted = instances[restore.seed], restore.wanted
+    others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
+    prepared = _prepare(first, restore, passwords, after)
+    ready = [prepared, *_back_up(first, others, restore, prepared)]
+    stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
+    # In a repeated attempt the others have stopped long ago, and preparing deletes the readings.
+    passed = restore_readings.passed_on(
+        context, first.steps.model, wanted.number, [*ready, *stopped]
+    )
+    logins = pulumi.Output.all(root.logins, passed).apply(lambda known: known[0])
+    count = ("--others", str(len(others)))
+    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], count, stdin=logins)
+    return [
+        switched,
+        *(_run(other, "restore-reset", wanted, [switched]) for other in others),
+    ]
+
+
+def _run(
+    instance: Instance,
+    step: Step,
+    wanted: Restore,
+    after: Sequence[pulumi.Resource],
+    *options: Sequence[str],
+    stdin: pulumi.Input[str] | None = None,
+) -> remote.Command:
+    opts = instance.steps.after([*instance.installed, *after])
+    return instance.steps.run(
+        step, ("--number", str(wanted.number)), *options, stdin=stdin, opts=opts
+    )
+
+
+def _prepare(
+    first: Instance,
+    restore: RestorePlan,
+    passwords: Mapping[str, pulumi.Output[str]],
+    after: Sequence[pulumi.Resource],
+) -> remote.Command:
+    steps, model, context = first.steps, first.steps.model, first.steps.context
+    cluster, wanted, root = context.cluster, restore.wanted, context.root
+    source: list[Sequence[str]] = [
+        ("--version", cluster.settings.version),
+        ("--quota", str(cluster.settings.quota_bytes)),
+        ("--request", restore.request),
+        _peers(cluster),
+    ]
+    secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
+    if wanted.file:
+        # Relative to the login's home.
+        path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
+        source.append(("--file", path))
+        secrets["file"] = Path(wanted.file).name
+        opts = steps.after([first.checked, *after])
+        after = [steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)]
+    elif wanted.survivor:
+        source.append(("--source", OWN))
+        missed = context.plan.fencing.returning
+        secrets["missed_restore"] = any(each.name == wanted.survivor for each in missed)
+    else:
+        source.append(("--source", restore.begun_source or wanted.backup or wanted.kept))
+        backup = cluster.settings.backup
+        secrets["targets"] = stores(backup, cluster.settings) if backup else {}
+
+    # Secret, since the password is.
+    def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:
+        users = [*map(asdict, access.logins(cluster.all_roles, cluster.all_users, of_users))]
+        login = {**root_certificate.issue(key, now), "password": password}
+        # This machine's clock: that of a node which was just installed may be far off.
+        return json.dumps({**secrets, "root": login, "logins": users, "now": now})
+
+    secret = first.identity.key if first.identity else context.pki.secret
+    known = pulumi.Output.all(root.password, secret, context.now, dict(passwords))
+    stdin = known.apply(lambda values: document(*values))
+    return _run(first, "restore-prepare", wanted, after, *source, stdin=stdin)
+
+
+def _back_up(
+    first: Instance, others: Sequence[Instance], restore: RestorePlan, prepared: remote.Command
+) -> list[remote.Command]:
+    """Back up the current data, one node after another, the seed last."""
+    context = first.steps.context
+    cluster, backup = context.cluster, context.cluster.settings.backup
+    if backup is None or not restore.backs_up_first:
+        return []
+
+    def document(known: Sequence[str]) -> str:
+        owner, logins, now = known
+        text = settings(cluster, backup, cluster.voters[0], owner, password="")
+        # Each attempt runs the Commands again: the cluster may have served since the last one.
+        return json.dumps({"settings": text, "logins": logins, "attempt": now})
+
+    known = pulumi.Output.all(context.owner, context.root.logins, context.now)
+    # Secret, since the logins are.
+    stdin, flags = known.apply(document), (("--seed", first.steps.model.name), _peers(cluster))
+    steps: list[remote.Command] = []
+    for instance in [*(each for each in others if not each.steps.model.learner), first]:
+        after = [prepared, *steps]
+        steps.append(_run(instance, "backup-replaced", restore.wanted, after, *flags, stdin=stdin))
+    return steps
+
+
+def clean_up(
+    cluster: Cluster, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
+) -> list[remote.Command]:
+    """Delete the data from before a restore that is done, if the inventory asks for that."""
+    wanted = cluster.settings.restore
+    if wanted is None or not wanted.rm_former_data:
+        return []
+    return [
+        _run(instances[instance.name], "restore-clean", wanted, after)
+        for instance in cluster.present
+    ]
+
+
+def record(
+    context: ClusterContext, done: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
+) -> list[pulumi.Resource]:
+    """Remember the number, and a declared source, once all members are in the restored cluster."""
+    number, wanted = context.plan.restore_number, context.cluster.settings.restore
+    if not number:
+        return []
+    value = [number, wanted.source if wanted else ""]
+    return [context.remember("restored", value, ordering.after(done, opts), permanent=False)]

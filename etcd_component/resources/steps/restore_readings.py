@@ -1,0 +1,72 @@
+"""Passing Patroni's current keys from the stopped members to the seed of a restore.
+
+The seed may have fallen behind, or be a new machine. The keys may hold passwords, so the program
+passes them over SSH itself: the input and the output of a Command would be in the state.
+"""
+
+import asyncio
+import json
+from collections.abc import Sequence
+
+import pulumi
+
+from etcd_component.model import Instance
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
+
+_SECONDS = 120
+
+
+def passed_on(
+    context: ClusterContext, seed: Instance, number: int, after: Sequence[pulumi.Resource]
+) -> pulumi.Output[None]:
+    """Known once the steps `after` are done, and the seed has what the others could read.
+
+    A failure is only a warning: the cluster is down by then, and the seed leaves out what it
+    cannot confirm.
+    """
+    others = [each for each in context.cluster.present if each.name != seed.name]
+
+    async def pass_on() -> None:
+        if not others or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+            return
+        failed, owner = await ordering.unfinished(after).future(), await context.owner.future()
+        if failed or not owner:
+            return
+        for fault in await asyncio.to_thread(transfer, others, seed, owner, number):
+            display.warn(
+                f"cluster {seed.cluster}: the restore goes on without comparing Patroni's keys on"
+                f" all members ({fault})"
+            )
+
+    return pulumi.Output.from_input(pass_on())
+
+
+def transfer(others: Sequence[Instance], seed: Instance, owner: str, number: int) -> list[str]:
+    """Read the others, and give the seed their readings. Returns what has failed."""
+    faults: list[str] = []
+
+    def run(instance: Instance, command: str, stdin: str = "") -> str:
+        words = [command, "--cluster", instance.cluster, "--name", instance.name]
+        words += ["--owner", owner, "--number", str(number)]
+        return nodes.run_agent(instance.node.login, words, _SECONDS, stdin.encode())
+
+    def read(instance: Instance) -> object:
+        try:
+            return document_in(run(instance, "restore-read"), "reading")["reading"]
+        except (InspectionError, OSError) as error:
+            faults.append(f"{instance.name}: {error}")
+            return None
+
+    readings = [each for each in for_each(read, others) if each]
+    try:
+        run(seed, "restore-receive", json.dumps(readings))
+    except (InspectionError, OSError) as error:
+        faults.append(f"{seed.name}: {error}")
+    return faults

@@ -1,0 +1,87 @@
+"""Root's password: generated or configured, and remembered by generation.
+
+To change it, a run needs the password before: it logs in with that one.
+"""
+
+import json
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.model import ROOT, Cluster, resource_names
+from etcd_component.plan.access.types import RootPasswordPlan
+from etcd_component.resources.engine import ordering, random_values
+from etcd_component.resources.guards.root_password_guard import checked_passwords
+from etcd_component.resources.steps.commands import persisted_value
+
+
+@dataclass(frozen=True, slots=True)
+class RootCredentials:
+    """How to log in to etcd as root."""
+
+    password: pulumi.Output[str]
+    logins: pulumi.Output[str]
+    """Standard input of the agent's commands: a line as in `login_line`. While the password
+    changes, a second line has the one before, which is valid until the cluster has the new one."""
+    stash: pulumi.Resource
+    """Remembers the password."""
+
+
+def root_credentials(
+    cluster: Cluster,
+    plan: RootPasswordPlan,
+    owner: pulumi.Output[str],
+    opts: pulumi.ResourceOptions,
+) -> RootCredentials:
+    """Register the configured password, or one that is generated once and kept in the state.
+
+    `owner` is the stack's ID. Raises RunError, before anything is changed, if the password before
+    is unknown.
+    """
+    settings = cluster.settings
+    number = settings.root_password_generation
+    name = resource_names.root_password(cluster.name, number)
+    protected = opts.merge(pulumi.ResourceOptions(protect=settings.safeguard))
+    begun = owner if plan.is_first else ""
+    given = settings.root_password
+    if given and plan.is_corrected:
+        current = persisted_value(name, _record(given, owner), permanent=False, opts=opts)
+    elif given:
+        current = persisted_value(name, _record(given, begun), opts=protected)
+    else:
+        current = random_values.stash(
+            name, lambda random: _record(random_values.password(random), begun), protected
+        )
+    if plan.releases_next:
+        abandoned = resource_names.root_password(cluster.name, number + 1)
+        persisted_value(abandoned, _record(""), opts=opts)
+    before: pulumi.Input[dict[str, str]] = {}
+    if number > 1:
+        # If it is created only now, it is empty: root never had that password.
+        before = persisted_value(
+            resource_names.root_password(cluster.name, number - 1),
+            _record(""),
+            opts=opts,
+        ).output
+    is_recorded = plan.is_recorded or not pulumi.runtime.is_dry_run()
+    passwords = pulumi.Output.all(current.output, before, owner).apply(
+        lambda known: checked_passwords(cluster, *known, is_recorded=is_recorded)
+    )
+    return RootCredentials(
+        passwords.apply(lambda known: known[0]),
+        passwords.apply(lambda known: "".join(login_line(ROOT, password) for password in known)),
+        current,
+    )
+
+
+def _record(
+    password: pulumi.Input[str], begun: pulumi.Input[str] = ""
+) -> dict[str, pulumi.Input[str]]:
+    """What is remembered of a generation. `begun` is the stack's ID for the cluster's first."""
+    begun = ordering.awaited(pulumi.Output.from_input(begun))
+    return {"password": pulumi.Output.secret(password), "begun": begun}
+
+
+def login_line(name: str, password: str) -> str:
+    """A login as the agent reads it: one line of JSON, in ASCII."""
+    return json.dumps({"name": name, "password": password}) + "\n"

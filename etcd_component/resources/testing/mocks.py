@@ -1,0 +1,106 @@
+"""The mocks of `etcd_component.testing`."""
+
+import logging
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from pulumi.runtime import MockCallArgs, MockResourceArgs, Mocks
+
+from etcd_component.resources.engine.run import one_run
+from etcd_component.resources.testing import mock_outputs
+
+
+@dataclass(frozen=True, slots=True)
+class MockedResource:
+    """A resource that a program has registered."""
+
+    type: str
+    name: str
+    inputs: Mapping[str, Any] = field(repr=False)
+    """By the provider's names, such as `privateKey`; secrets are plain values."""
+
+
+class EtcdMocks(Mocks):
+    """Records all resources, and answers like the providers `tls` and `command`.
+
+    Call `run`, or pass it to `pulumi.runtime.set_mocks`. The stack is always a new one.
+    """
+
+    resources: list[MockedResource]
+    """In the order of their registration."""
+    warnings: list[str]
+    """Those of the last `run`."""
+
+    def __init__(
+        self, others: Mocks | None = None, *, outputs: Mapping[str, Mapping[str, Any]] | None = None
+    ) -> None:
+        """`others` are the mocks of the program's own resources and functions.
+
+        `outputs` are further outputs of those, by a resource's name or type or a function's token.
+        """
+        self._others = others
+        self._outputs = outputs or {}
+        self.resources, self.warnings = [], []
+
+    def new_resource(self, args: MockResourceArgs) -> tuple[str | None, dict[str, Any]]:
+        """The ID and the outputs of a resource."""
+        inputs = mock_outputs.unwrapped(args.inputs)
+        self.resources.append(MockedResource(args.typ, args.name, inputs))
+        outputs = dict(args.inputs)
+        # What the program's own Commands print is not ours to guess.
+        if not args.typ.startswith("command:"):
+            is_preview = pulumi.runtime.is_dry_run()
+            # `others` may have answered with a key that cannot sign.
+            with suppress(ValueError):
+                outputs |= mock_outputs.of_resource(args.typ, args.inputs, is_preview=is_preview)
+        if self._others:
+            id_, theirs = self._others.new_resource(args)
+            outputs |= {**theirs, "id": id_}
+        outputs |= {**self._outputs.get(args.typ, {}), **self._outputs.get(args.name, {})}
+        return outputs.pop("id", f"{args.name}-id"), outputs
+
+    def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]] | None]:
+        """The result of a provider's function."""
+        if self._others and args.token not in self._outputs:
+            return self._others.call(args)
+        return dict(self._outputs.get(args.token, {})), []
+
+    def inputs(self, name: str, type_: str | None = None) -> Mapping[str, Any]:
+        """The inputs of a resource. Raises LookupError unless exactly one matches."""
+        found = [each for each in self.resources if each.name == name if type_ in {None, each.type}]
+        if len(found) != 1:
+            raise LookupError(f"{len(found)} resources are named {name}: {found or self.resources}")
+        return found[0].inputs
+
+    def run(self, program: Callable[[], object], *, preview: bool = False) -> dict[str, Any]:
+        """Run a program to its end; its exports as plain values, None for those not known.
+
+        Raises what the program raises: `pulumi.RunError` for invalid arguments.
+        """
+        self.resources, self.warnings = [], []
+        logger = logging.Logger(__name__, logging.WARNING)  # noqa: LOG001 - of this run alone
+        logger.addFilter(self._keep_warning)
+        pulumi.runtime.set_mocks(self, preview=preview, logger=logger)
+        # All tests of a process share the root resource.
+        root: Any = pulumi.runtime.get_root_resource()
+        root.outputs.clear()
+        exports: dict[str, Any] = {}
+
+        async def resolve() -> None:
+            for name, value in [*root.outputs.items()]:
+                exports[name] = await pulumi.Output.from_input(value).future()
+
+        def whole() -> Any:
+            program()
+            return resolve()
+
+        with one_run():
+            pulumi.runtime.test(whole)()  # type: ignore[no-untyped-call]
+        return exports
+
+    def _keep_warning(self, record: logging.LogRecord) -> bool:
+        self.warnings.append(record.getMessage())
+        return False

@@ -1,0 +1,78 @@
+"""Warnings about members that do not answer."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable, Mapping
+
+import pytest
+
+from etcd_component.resources.messages import reachability
+from etcd_component.status.collect import relay
+from tests.unit.exported import record_of, state_after
+from tests.unit.models import with_all
+from tests.unit.recording import cluster, recorded
+
+Answers = Callable[[Mapping[str, OSError]], None]
+
+
+class _Socket:
+    def close(self) -> None:
+        pass
+
+
+@pytest.fixture
+def answers(monkeypatch: pytest.MonkeyPatch) -> Answers:
+    """Makes connections to these addresses fail. All others succeed."""
+
+    def set_up(failing: Mapping[str, OSError]) -> None:
+        def connect(address: tuple[str, int], _seconds: float) -> _Socket:
+            if address[0] in failing:
+                raise failing[address[0]]
+            return _Socket()
+
+        monkeypatch.setattr(socket, "create_connection", connect)
+        monkeypatch.setattr(
+            relay, "dial", lambda _, host, port, limit: connect((host, port), limit)
+        )
+
+    return set_up
+
+
+REFUSES, SILENT = ConnectionRefusedError(), TimeoutError()
+
+
+def test_a_timeout_is_reported_if_other_members_answer(answers: Answers) -> None:
+    answers({"10.10.10.11": SILENT})
+    assert list(reachability.silent(cluster(3))) == ["etcd-2"]
+
+
+def test_timeouts_are_ignored_if_no_member_answers(answers: Answers) -> None:
+    answers(dict.fromkeys(("10.10.10.10", "10.10.10.11", "10.10.10.12"), SILENT))
+    assert reachability.silent(cluster(3)) == {}
+
+
+def test_a_refused_connection_is_always_reported(answers: Answers) -> None:
+    answers({"10.10.10.10": REFUSES})
+    (warning,) = reachability.silent(cluster(1)).values()
+    assert warning.startswith("etcd-1 does not answer at 10.10.10.10:2379 (connection refused)")
+    assert "`etcd-cluster status`" in warning
+
+
+def test_members_that_answer_are_not_reported(answers: Answers) -> None:
+    answers({})
+    assert reachability.silent(cluster(5)) == {}
+
+
+def test_a_preview_asks_at_the_port_that_members_have_now() -> None:
+    asked = reachability.before_update(
+        record_of(state_after(recorded(cluster(2)))), with_all(cluster(3), client_port=2389)
+    )
+    assert [each.client_port for each in asked.instances] == [2379, 2379, 2389]
+
+
+@pytest.mark.parametrize("error", [REFUSES, SILENT])
+def test_a_member_behind_a_firewall_is_not_reported(answers, monkeypatch, error):
+    answers({"10.10.10.11": error})
+    monkeypatch.setattr(relay, "dial", lambda *_: _Socket())
+    assert reachability.silent(cluster(3)) == {}

@@ -1,0 +1,55 @@
+"""What the program asks the nodes about Patroni for a restore."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Restore
+from etcd_component.observe.restore_scopes import with_scopes
+from etcd_component.preview.changes.restore import changes
+from etcd_component.resources.steps.restore_readings import transfer
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect import nodes
+from tests.unit import databases
+from tests.unit.exported import record_of, state_after
+from tests.unit.plans import plan_of
+from tests.unit.recording import cluster, recorded
+
+
+@pytest.fixture
+def calls(monkeypatch):
+    """The words and the input of each command. The third node does not answer."""
+    made, silent = [], cluster(3).instances[2].node.login
+
+    def run_agent(login, words, _, stdin):
+        if login == silent:
+            raise InspectionError("timed out")
+        made.append((words, stdin))
+        return json.dumps({"reading": {"config": "secret"}, "scopes": ["/pg/now/"]})
+
+    monkeypatch.setattr(nodes, "run_agent", run_agent)
+    return made
+
+
+def test_the_seed_gets_the_readings_that_exist_on_its_standard_input(calls):
+    seed, *others = cluster(3).instances
+    assert transfer(others, seed, "owner", 1) == ["etcd-3: timed out"]
+    words, stdin = calls[-1]
+    assert (words[0], json.loads(stdin)) == ("restore-receive", [{"config": "secret"}])
+    assert "secret" not in " ".join(words)
+
+
+@pytest.mark.usefixtures("calls")
+def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
+    file = tmp_path / "old.db"
+    file.write_bytes(databases.snapshot(keys={"/pg/old/initialize": "7589012345678901234"}))
+    previous = record_of(state_after(recorded(cluster(3))))
+    model = with_scopes(plan_of(previous, cluster(3, restore=Restore(1, file=str(file)))), None)
+    text = " ".join(changes(plan_of(previous, model)))
+    assert "keys in /pg/now/, /pg/old/ and any other scope are NOT TAKEN BACK" in text
+    assert "locks and keys on a lease return for one TTL" in text
+    assert "outdated" not in text
+    lost = tuple(replace(each, lost=each.seq > 1) for each in model.instances)
+    text = " ".join(changes(plan_of(previous, replace(model, instances=lost))))
+    assert "their keys of Patroni are outdated" in text
