@@ -12,6 +12,7 @@ def files() -> dict[str, str]:
         "member-states.svg": _member_states(),
         "ca-rotation.svg": _ca_rotation(),
         "patroni-migration.svg": _patroni_migration(),
+        "architecture.svg": _architecture(),
     }
 
 
@@ -132,3 +133,48 @@ def _patroni_migration() -> str:
     )
     note = "PostgreSQL keeps running.\n*Without the pause, the switch leads to two primaries."
     return picture("The migration of Patroni", 555, *steps, words(300, 523, note))
+
+
+def _architecture() -> str:
+    return picture(
+        "One update, from the inventory to etcd",
+        640,
+        box((35, 15, 165, 54), GREY, "*state\nthe last update"),
+        box((217, 15, 166, 54), GREY, "*inventory\nYAML or arguments"),
+        box((400, 15, 165, 54), GREY, "*observe\nasks the machines"),
+        *(arrow(f"M{x} 69 V118") for x in (117, 300, 465)),
+        words(127, 93, "records", "start"),
+        words(310, 93, "model", "start"),
+        words(475, 93, "observations", "start"),
+        box(
+            (35, 120, 530, 76),
+            GREEN,
+            "*plan: one frozen ClusterPlan for each cluster\n"
+            "members, machines, restore, destroy, adoption,\npki, access, settings",
+        ),
+        *(arrow(f"M{x} 196 V238") for x in (117, 300, 482)),
+        box((35, 240, 165, 54), AMBER, "*resources/steps\nregister it"),
+        box((217, 240, 166, 54), GREEN, "*plan/checks.py\nrefuses or warns"),
+        box((400, 240, 165, 54), GREEN, "*preview\nputs it into words"),
+        arrow("M117 294 V353"),
+        words(127, 324, "Commands, if no check refuses", "start"),
+        box((35, 355, 165, 54), AMBER, "*Pulumi's engine\nstores their results"),
+        arrow("M35 382 H15 V42 H33", dashed=True),
+        arrow("M482 355 V296"),
+        words(492, 324, "drift", "start"),
+        box((400, 355, 165, 54), GREY, "*status\ncollects and finds"),
+        arrow("M400 382 H367"),
+        box((235, 355, 130, 54), GREY, "*cli\netcd-cluster"),
+        arrow("M117 409 V468"),
+        words(127, 439, "SSH", "start"),
+        arrow("M482 470 V411"),
+        words(472, 439, "facts and health", "end"),
+        box((35, 470, 530, 54), BLUE, "*agent and etcd, on each node\nobserve, decide, act"),
+        arrow("M565 497 H585 V42 H567"),
+        box(
+            (35, 540, 530, 54),
+            GREY,
+            "*shared, advice, etcd_api\nrules and formats for both the program and the agent",
+        ),
+        words(300, 617, "Green code is pure. The dashed arrow leads to the next update."),
+    )

@@ -1,4 +1,4 @@
-"""The table of resources on the architecture page is that of the code."""
+"""The resources, folders and modules on the architecture page are those of the code."""
 
 import dataclasses
 import re
@@ -32,3 +32,17 @@ def test_a_row_names_the_module_of_its_command_and_fields_of_a_result(
     program = MONITOR if "monitor" in resource else NODE
     assert [program.commands[quoted(command)[0]].module.partition(":")[0]] == quoted(module)
     assert {*quoted(result)} <= {field.name for field in dataclasses.fields(Result)}
+
+
+@pytest.mark.parametrize("layer", ["plan", "resources", "status"])
+def test_every_folder_of_a_layer_has_a_row(layer):
+    folders = {file.parent.name for file in ROOT.glob(f"etcd_component/{layer}/*/__init__.py")}
+    assert {*re.findall(rf"^\| `{layer}/(\w+)` \|", PAGE, re.MULTILINE)} == folders
+
+
+def test_every_module_that_the_page_names_exists():
+    files = [
+        file for top in ("etcd_component", "dev", "tests") for file in (ROOT / top).rglob("*.py")
+    ]
+    paths = "".join(f"{file}\n" for file in files)
+    assert [name for name in re.findall(r"`([\w/]+\.py)`", PAGE) if f"/{name}\n" not in paths] == []
