@@ -32,6 +32,7 @@ from etcd_component.resources.components.args_mapping import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.exported import export, stack_of
+from tests.unit.plans import plan_of
 from tests.unit.recording import record
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA=="
@@ -294,10 +295,11 @@ def test_the_review_refuses_another_root_password_but_not_an_unknown_one(load):
     previous = parse(export(record(*load(root_password="old").clusters), revealed=True))
 
     def refusals(**values):
-        return [*root_password.refusals(stack_of(previous), load(previous, **values).clusters)]
+        (model,) = load(previous, **values).clusters
+        return [*root_password.unknown_password(plan_of(previous, model))]
 
     (error,) = refusals(root_password="new")
-    assert "raise `root_password_generation` to 2" in in_argument_terms(error.fix)
+    assert "raise `root_password_generation` to 2" in in_argument_terms(error.remedy)
     assert not refusals(root_password="new", root_password_generation=2)
     assert not refusals(root_password=UNKNOWN)
     assert not refusals(root_password="old", root_password_generation=2)
