@@ -1,4 +1,4 @@
-"""The table's refusals of an update, as far as the state shows the situation. Pure.
+"""These checks ask the table of operations about the situation that the state shows.
 
 Troubles such as a full database are seen on the machines: the preview warns, and the nodes refuse.
 """

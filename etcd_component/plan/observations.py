@@ -17,7 +17,7 @@ CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-her
 
 @dataclass(frozen=True, slots=True)
 class Machine:
-    """The machine of an instance, or else of the monitor."""
+    """This machine hosts an instance, or else the monitor."""
 
     name: str
     node: Node
@@ -30,7 +30,7 @@ class Machine:
     """Its member had another address."""
 
     def delay(self, answer: Answer) -> str:
-        """What this machine is to be waited for; empty if for nothing."""
+        """Return the reason to wait for this machine; empty if there is none."""
         may_boot = self.is_replaced or (self.moves and self.node.login.boot_seconds)
         if not (self.is_new or (may_boot and not answer.mismatch)):
             return ""
@@ -109,6 +109,6 @@ class Observations:
     damaged_data: Collection[str] = ()
     """These voters stay while others leave, but could not start again with their data."""
     sound_data: Collection[str] = ()
-    """These members leave with complete data. They are asked only if all voters are damaged."""
+    """These members leave with complete data. They are queried only if all voters are damaged."""
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
     """The machines of these instances, or of the monitor, answer but would run no step."""

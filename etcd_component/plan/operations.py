@@ -92,7 +92,10 @@ def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Requ
 
 
 def _during_adoption(plan: ClusterPlan) -> Iterator[Request]:
-    """The record of the adoption has the members, since not all have joined in the state."""
+    """Yield the operations during an adoption.
+
+    The members come from the adoption's record, because not all have joined in the state.
+    """
     previous, cluster = plan.previous, plan.cluster
     adopted = previous.adoption.found
     assert adopted is not None

@@ -141,7 +141,7 @@ class UndeclaredMember:
 
     name: str
     node: Node | None
-    """None if the login in the state cannot be decrypted."""
+    """The node is None if the login in the state cannot be decrypted."""
     is_retained: bool
     """With `retain_on_delete`, Pulumi only forgets the member, which stays in its cluster."""
 

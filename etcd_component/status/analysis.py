@@ -1,4 +1,4 @@
-"""Turns an observation into a report on health, quorum and drift. Pure."""
+"""This pure module turns an observation into a report on health, quorum and drift."""
 
 from dataclasses import replace
 from itertools import chain
@@ -21,7 +21,7 @@ from etcd_component.status.triage.situation import situation_of
 
 
 def analyze(observation: Observation) -> Report:
-    """The report about an observed cluster."""
+    """Return the report about an observed cluster."""
     sides = sides_of(observation)
     cluster, rows = observation.cluster, _rows(observation, sides)
     view = ClusterView(observation, rows, sides, situation_of(observation, rows))
@@ -103,7 +103,10 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
 
 
 def _lag(status: ObservedMember, leader: int | None) -> int | None:
-    """None if unknown. Members are not asked at the same instant, which explains a small lead."""
+    """Return how many Raft entries a member is behind the leader, or None if that is unknown.
+
+    Members are not queried at the same instant, which explains a small lead.
+    """
     if leader is None or status.error or status.applied - leader >= LAG:
         return None
     return max(leader - status.applied, 0)
@@ -112,7 +115,7 @@ def _lag(status: ObservedMember, leader: int | None) -> int | None:
 def _entry_of(
     member: DesiredMember, status: ObservedMember | None, entries: list[ListedMember]
 ) -> ListedMember | None:
-    """The entry of an instance in the member list: by ID, else by peer URL, else by name."""
+    """Find an instance in the member list: by ID, else by peer URL, else by name."""
     matches = chain(
         (entry for entry in entries if status and entry.id == status.id),
         (entry for entry in entries if member.peer_url in entry.peer_urls),

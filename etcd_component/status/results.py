@@ -1,4 +1,4 @@
-"""What was observed of a cluster, and the report about it: data types only."""
+"""These data types hold the observation of a cluster, and the report about it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -21,7 +21,7 @@ from etcd_component.status.collect.members import ClusterStatus
 
 
 class ExitStatus(IntEnum):
-    """The exit status of the action `status`."""
+    """`etcd-cluster status` exits with one of these codes."""
 
     HEALTHY = 0
     FINDINGS = 1
@@ -30,7 +30,7 @@ class ExitStatus(IntEnum):
 
 
 class RemedyKind(StrEnum):
-    """What the steps of a remedy amount to: the key `remedy` of `status --json`."""
+    """The key `remedy` of `status --json` sums up the steps of a remedy as one of these."""
 
     REPAIR = "repair"
     """Raise `etcd_repair` on the host and run `pulumi up`."""
@@ -49,28 +49,28 @@ RUN_UPDATE = Remedy("", up=UP)
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A health problem, or drift from the stack."""
+    """A finding reports a health problem, or drift from the stack."""
 
     type: FindingType
     problem: str
     remedy: Remedy = NO_REMEDY
     """It is apart from the problem, because a situation may not admit it."""
     member: str = ""
-    """Empty for a finding about the cluster."""
+    """The name is empty if the finding concerns the whole cluster."""
     diff: tuple[str, ...] = ()
-    """Lines of a file: `-` as in the stack, `+` as on the node."""
+    """These lines of a file differ: `-` marks the stack's, and `+` the node's."""
     note: bool = False
-    """Whether it is information only, and no problem."""
+    """The finding only informs, and is no problem."""
     alternative: Remedy = NO_REMEDY
     """This remedy ends a half-done operation in the other direction."""
     separator: str = "; "
-    """What stands between the problem and the words of the remedy."""
+    """The message has this between the problem and the remedy."""
     explains: tuple[str, ...] = ()
-    """Of a cause: the members that it ails. Their symptoms get no remedy of their own."""
+    """A cause affects these members. Their symptoms get no remedy of their own."""
     trouble: Trouble | None = None
-    """Of a cause: what it means for the table, which rules on all other remedies."""
+    """A cause counts as this trouble in the table, which rules on all other remedies."""
     is_held_back: bool = False
-    """Whether the table has replaced its remedy by one that clears the way for it."""
+    """The table has replaced the remedy with one that must come first."""
 
     @property
     def key(self) -> str:
@@ -79,30 +79,30 @@ class Finding:
 
     @property
     def is_cause(self) -> bool:
-        """Whether it is a fault of a machine or the network, from which other findings follow."""
+        """Tell whether this is a fault of a machine or the network that causes other findings."""
         return bool(self.explains or self.trouble) and not self.note
 
     @property
     def message(self) -> str:
-        """The problem, and what to do."""
+        """Return the problem, and what to do."""
         words = self.remedy.otherwise(self.alternative)
         return self.problem + self.separator + words if words else self.problem
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """What fixes it, in order; empty if that needs a decision, or another finding says it."""
+        """Return the steps of the fix; empty if it needs a decision or another finding's fix."""
         return self.remedy.definite_steps
 
     @property
     def own_steps(self) -> tuple[Step, ...]:
-        """With where to look and what to decide; empty if another finding comes first."""
+        """Return all steps, also to look or decide; empty if another finding comes first."""
         steps = self.remedy.steps
         refers = any(isinstance(step, Manual) and step.action is Action.REFER for step in steps)
         return () if refers else steps
 
     @property
     def kind(self) -> RemedyKind:
-        """Whether an update fixes it, alone or with a raised counter."""
+        """Classify the remedy by whether an update suffices, alone or with a raised counter."""
         match () if self.remedy.is_partial else self.steps:
             case (only,) if only == UP:
                 return RemedyKind.UP
@@ -112,7 +112,7 @@ class Finding:
 
     @property
     def line(self) -> str:
-        """The message after the name of its member."""
+        """Return the message after the name of its member."""
         if not self.member:
             return self.message
         return Text("{member}: {message}", member=self.member, message=self.message)
@@ -123,61 +123,61 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """All that was observed of a cluster."""
+    """An observation holds all that was collected about a cluster."""
 
     cluster: DesiredCluster
     members: Mapping[str, ObservedMember]
-    """By client URL."""
+    """The key is a member's client URL."""
     status: ClusterStatus
     facts: Mapping[str, Facts | str]
-    """By instance; a text is the reason why a node was not inspected. Empty without SSH."""
+    """Each instance has its facts, or the reason why it has none. The map is empty without SSH."""
     time: float
-    """Seconds since 1970."""
+    """The observation was made at this time, in seconds since 1970."""
     former: Mapping[FormerMember, ObservedMember] = field(default_factory=dict)
-    """The members that a restore left behind, and that answer."""
+    """These members missed a restore, and still answer."""
     refusals: Mapping[str, str] = field(default_factory=dict)
-    """By instance, the message with which its node has refused a step of the last update."""
+    """The node of each instance here has refused a step of the last update with this message."""
 
     @property
     def inspected(self) -> dict[str, Facts]:
-        """The facts of the nodes that were inspected, by instance."""
+        """Return the facts of the nodes that were inspected, by instance."""
         return {name: facts for name, facts in self.facts.items() if isinstance(facts, Facts)}
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """An observed member beside what the stack declares for it and what its node reports."""
+    """A row joins an observed member with its declaration and with its node's report."""
 
     observed: ObservedMember
     declared: DesiredMember | None
     facts: Facts | None
     lag: int | None
-    """Raft entries behind the leader."""
+    """The member is this many Raft entries behind the leader."""
     is_unlisted: bool
-    """Whether the member list was read and lacks it: it was removed, or never joined."""
+    """The member list was read and lacks this member, which was removed or never joined."""
     is_ailing: bool = False
-    """Whether the probes show a cause that ails it, such as a cut in the network."""
+    """The probes show a fault that affects the member, such as a cut in the network."""
     ssh_failure: Failure | None = None
-    """Why its node was not inspected, unless the reason may be that its machine is down."""
+    """This failure prevented the node's inspection. It is None if the machine may be down."""
 
     @property
     def name(self) -> str:
-        """The name of the member."""
+        """Return the name of the member."""
         return self.observed.name
 
     def repairable(self, type_: FindingType, message: str, diff: tuple[str, ...] = ()) -> Finding:
-        """A finding about this member that `etcd_repair` fixes."""
+        """Return a finding about this member that `etcd_repair` fixes."""
         return Finding(type_, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
 
     @property
     def next_repair(self) -> Edit:
-        """The edit that repairs this member."""
+        """Return the edit that repairs this member."""
         used = self.declared.files.repair if self.declared and self.declared.files else 0
         return Edit("etcd_repair", used + 1, self.name)
 
     @property
     def next_rejoin(self) -> Edit:
-        """The edit that lets this member rejoin."""
+        """Return the edit that lets this member rejoin."""
         # A node that was wiped no longer knows the last number; the stack does.
         used = max(
             self.facts.rejoin if self.facts else 0,
@@ -186,7 +186,7 @@ class Row:
         return Edit("etcd_rejoin", used + 1, self.name)
 
     def rejoinable(self, type_: FindingType, problem: str, effect: str) -> Finding:
-        """A finding about this member that `etcd_rejoin` fixes; `effect` follows "to"."""
+        """Return a finding about this member that `etcd_rejoin` fixes; `effect` follows "to"."""
         remedy = Remedy(
             "raise {etcd_rejoin} to {effect}", effect=effect, rejoin=self.next_rejoin, up=UP
         )
@@ -194,17 +194,17 @@ class Row:
 
     @property
     def start_machine(self) -> Manual:
-        """The step that brings this member back if it does not answer."""
+        """Return the step that brings this member back if it does not answer."""
         return Manual(Action.START_MACHINE, f"start the machine of {self.name}", self.name)
 
     @property
     def unit(self) -> str:
-        """The name of its systemd unit, as it is typed."""
+        """Return the name of its systemd unit, as it is typed."""
         return Paths(self.name.rpartition("-")[0]).unit.removesuffix(".service")
 
     @property
     def unknown_cause(self) -> Remedy:
-        """Where to look if nothing shows why it fails."""
+        """Say where to look if nothing shows why the member fails."""
         words = f"look for the cause in `journalctl -u {self.unit} -n 50` and `etcd-node status`"
         return Remedy(
             "the cause is unknown: see `journalctl -u {unit}` on its node",
@@ -214,7 +214,7 @@ class Row:
 
     @property
     def may_start(self) -> bool:
-        """Whether its node has the data of a current member, so that a start does no harm."""
+        """Tell whether the node has the data of a current member, so that a start does no harm."""
         facts = self.facts
         if facts is None or self.is_unlisted or facts.is_fenced or facts.is_stopped_for_restore:
             return False
@@ -222,13 +222,13 @@ class Row:
 
     @property
     def start_command(self) -> str:
-        """The command that starts its etcd if that was merely stopped; otherwise empty."""
+        """Return the command that starts etcd if it was merely stopped; otherwise empty."""
         is_stopped = self.facts and self.facts.unit == "inactive" and not self.facts.crash
         return f"systemctl start {self.unit}" if is_stopped and self.may_start else ""
 
     @property
     def is_up(self) -> bool:
-        """Whether it is healthy, or is running and only cannot be queried from here."""
+        """Tell whether the member is healthy, or runs and only cannot be queried from here."""
         if not self.observed.error:
             return self.observed.healthy
         if self.is_ailing or self.observed.is_silent:
@@ -242,7 +242,7 @@ class Row:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether its etcd runs with its data, but has not become ready since its start."""
+        """Tell whether its etcd runs with its data, but has not become ready since its start."""
         facts = self.facts
         if facts is None or (facts.unit, facts.stage) != ("activating", "joined"):
             return False
@@ -251,35 +251,38 @@ class Row:
 
     @property
     def awaits_higher_quota(self) -> bool:
-        """Whether it has yet to restart with the higher quota that the stack has for it."""
+        """Tell whether the member has yet to restart with the stack's higher quota."""
         files = self.declared.files if self.declared else None
         return files is not None and 0 < self.observed.quota < quota_in(files.settings)
 
     @property
     def is_bare(self) -> bool:
-        """Whether its node was inspected, and has neither its claim nor its configuration."""
+        """Tell whether its node was inspected, and has neither its claim nor its configuration."""
         return bool(self.facts and self.facts.stage == NO_CONFIGURATION and not self.facts.owner)
 
     @property
     def is_changing(self) -> bool:
-        """Whether an unfinished update lets it join, rejoin, move or leave."""
+        """Tell whether an unfinished update lets the member join, rejoin, move or leave."""
         return self.declared is not None and self.declared.is_changing
 
     @property
     def has_lost_agent(self) -> bool:
-        """Whether it was adopted, and its node has neither the agent nor its files any more."""
+        """Tell whether the member was adopted, and its node has lost the agent and its files."""
         has_agent = self.facts is not None and bool(self.facts.program)
         is_adopted = self.declared is not None and self.declared.is_adopted
         return is_adopted and self.is_bare and not has_agent
 
     @property
     def is_handed_back(self) -> bool:
-        """Whether it serves without the agent. One that is down may be on a wiped machine."""
+        """Tell whether the member serves without the agent.
+
+        One that is down may have been wiped.
+        """
         return self.has_lost_agent and not self.observed.error
 
     @property
     def under_way(self) -> frozenset[Operation]:
-        """The operations that its node shows as half done."""
+        """Return the operations that its node shows as half done."""
         if self.is_handed_back:
             return frozenset({Operation.HAND_BACK})
         return frozenset(map(Operation, self.facts.under_way if self.facts else ()))
@@ -321,45 +324,45 @@ class ClusterView:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The health of a cluster, and its drift."""
+    """A report describes the health and the drift of a cluster."""
 
     cluster: DesiredCluster
     rows: tuple[Row, ...]
     voters: int
     healthy_voters: int
     has_quorum: bool
-    """Whether a voter reads through a quorum."""
+    """At least one voter reads through a quorum."""
     cluster_version: str
     leader: str
     alarms: tuple[str, ...]
     findings: tuple[Finding, ...]
     backups: tuple[BackupFacts, ...] = ()
-    """The newest backup in each target; empty without backups, and if no node was inspected."""
+    """Each target has its newest backup here, if it has any and a node was inspected."""
     raised: tuple[Alarm, ...] = ()
-    """The alarms that `alarms` describes."""
+    """etcd has raised these alarms, which `alarms` puts into words."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
-    """What is under way, and what ails the cluster."""
+    """The situation says which operations are under way, and which troubles the cluster has."""
     unreliable: frozenset[str] = frozenset()
-    """Healthy voters that depend on established connections, because new ones fail."""
+    """These healthy voters depend on established connections, because new ones fail."""
     stack: str = ""
-    """The stack for commands to name; empty if it is the selected one."""
+    """Advised commands name this stack. It is empty for the selected one."""
     sides: tuple[Side, ...] = ()
-    """Those of a split brain; empty for one cluster."""
+    """A split brain has two or more sides, and an intact cluster has none."""
 
     @property
     def quorum(self) -> int:
-        """How many voters must agree."""
+        """Return how many voters must agree."""
         return quorum(self.voters or 1)
 
     @property
     def fault_tolerance(self) -> int:
-        """How many more voters may fail before writes stop."""
+        """Return how many more voters may fail before writes stop."""
         reliable = self.healthy_voters - len(self.unreliable)
         return max(reliable - self.quorum, 0) if self.has_quorum and not self.sides else 0
 
     @property
     def exit(self) -> ExitStatus:
-        """The exit status for this cluster."""
+        """Return the exit status for this cluster."""
         if not self.has_quorum:
             return ExitStatus.NO_QUORUM
         if any(not finding.note for finding in self.findings):

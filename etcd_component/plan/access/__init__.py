@@ -1,1 +1,1 @@
-"""Plans users, roles and logins, and finds what an update asks of clients."""
+"""This package plans users, roles and logins, and finds what an update asks of clients."""

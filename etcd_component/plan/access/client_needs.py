@@ -13,7 +13,7 @@ _KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
 """An undeclared client may be any of these. Kubernetes can log in only if it is declared."""
 _EVEN_WITHOUT_CLIENTS = (table.ROOT_PASSWORD, table.UNKNOWN_CERTIFICATES, table.LOST_ACCESS)
 _Found = tuple[table.Need, Sequence[str]]
-"""A row concerns these users, or all if there is none."""
+"""Each value pairs a row with the users that it concerns. No user stands for all users."""
 
 
 def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:

@@ -49,7 +49,7 @@ def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
 
 
 def unknown_former(cluster: Cluster) -> Problem:
-    """The error where root never had the password of the generation before."""
+    """Return the refusal for a cluster whose root never had the previous generation's password."""
     number = cluster.settings.root_password_generation
     return Problem(
         f"cluster {cluster.name}",
@@ -66,9 +66,9 @@ def unknown_former(cluster: Cluster) -> Problem:
 
 
 def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
-    """The warning where a generation has the password of the one before.
+    """Return the warning that a generation has the same password as the previous one.
 
-    One that `is_recorded` keeps its password, so only the next generation can have another.
+    A generation that `is_recorded` keeps its password, so only the next one can change it.
     """
     number = cluster.settings.root_password_generation
     fix = Text("change {etcd_root_password}, or delete it to have one generated")
@@ -88,7 +88,7 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
 
 
 def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
-    """The error where the configured password is not `current`, that of its generation."""
+    """Return the refusal of a configured password that is not its generation's `current` one."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):
         return Problem(

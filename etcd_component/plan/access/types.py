@@ -58,7 +58,7 @@ class AccessPlan:
     changed: tuple[AccessEntry, ...]
     removed: tuple[AccessEntry, ...]
     dropped: tuple[AccessEntry, ...]
-    """etcd deletes these users and roles, also the former user of a client with another login."""
+    """etcd deletes these users and roles, including a client's former user if its login changes."""
     switching_clients: tuple[Client, ...]
     """These clients change from a password to a login by certificate, or back."""
     password_changes: tuple[str, ...]

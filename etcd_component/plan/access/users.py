@@ -15,7 +15,7 @@ from etcd_component.render import desired_state
 from etcd_component.state.records.cluster import ClusterRecord
 
 _Document = Mapping[str, Any]
-"""`desired_state.cluster_document` makes it."""
+"""`desired_state.cluster_document` builds this document of users and roles."""
 
 
 def planned(

@@ -1,1 +1,1 @@
-"""Plans the adoption of a running cluster, and refuses the edits that it rules out."""
+"""This package plans the adoption of a running cluster, and refuses the edits that it rules out."""

@@ -45,12 +45,12 @@ def planned(
 
 
 def is_undecided(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether the cluster is to be adopted, and no node is claimed yet."""
+    """Tell whether the cluster is to be adopted, and no node is claimed yet."""
     return bool(cluster.settings.adopt) and not previous.adoption.has_begun
 
 
 def from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    """The cluster with what its inventory leaves to an adoption that has begun."""
+    """Complete the cluster with the values that a begun adoption has recorded."""
     adoption = previous.adoption.found
     if adoption is None or not previous.adoption.has_begun:
         return cluster
@@ -58,7 +58,7 @@ def from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
 
 
 def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
-    """The cluster with what its inventory leaves to the running members, one for each instance."""
+    """Complete the cluster with the values of its running members, one for each instance."""
     settings = cluster.settings
     first = next((found for found in members if found.origin != OURS), members[0])
     adoption = Adoption(
@@ -95,7 +95,7 @@ def _completed(cluster: Cluster, adoption: Adoption, *, has_auth: bool) -> Clust
 
 
 def _backup_stack(members: Sequence[Found]) -> str:
-    """What the names of the backups of another stack of this program end with; else empty."""
+    """Return the suffix of the backup names of the members' former stack; empty without one."""
     installed = [found.installed for found in members if found.installed]
     # A cluster that was adopted before has the ID of an even earlier stack in its settings.
     named = (json.loads(each.backup).get("stack") for each in installed if each.backup)
@@ -103,7 +103,7 @@ def _backup_stack(members: Sequence[Found]) -> str:
 
 
 def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) -> Cluster:
-    """The cluster with the running version, unless its inventory names one.
+    """Return the cluster with the running version, unless its inventory names one.
 
     Raises InvalidValue if the inventory was validated in a way that depends on the default.
     """
@@ -123,7 +123,7 @@ def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) 
 
 
 def is_changing_version(members: Collection[Found]) -> bool:
-    """Whether another stack of this program has left a change of the version half done."""
+    """Tell whether another stack of this program has left a change of the version half done."""
     minors = {
         minor_of(each) for found in members for each in (found.version, found.cluster_version)
     }
@@ -132,9 +132,9 @@ def is_changing_version(members: Collection[Found]) -> bool:
 
 
 def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Cluster:
-    """The cluster, whose adoption brings all members to its version. Raises InvalidValue.
+    """Return the cluster for an adoption that brings all members to the declared version.
 
-    That must be of the minor version which the cluster as a whole has. Any other change needs
+    Raises InvalidValue unless the cluster as a whole has that minor version. Any other change needs
     root's login before the adoption has reset it.
     """
     settings, oldest = cluster.settings, oldest_version(members)
@@ -157,7 +157,7 @@ def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Clust
 
 
 def _keeps_options(settings: Settings, minor: str) -> bool:
-    """Whether `etcd_options` means the same in another minor version."""
+    """Tell whether `etcd_options` means the same in another minor version."""
     if minor == settings.minor:
         return True
     try:

@@ -1,4 +1,4 @@
-"""Refusals and warnings for a cluster without authentication, or without the key of its CA."""
+"""These checks cover a cluster that has no authentication, or lacks the key of its CA."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta

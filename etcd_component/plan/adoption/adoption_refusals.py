@@ -1,4 +1,4 @@
-"""Edits that an adoption rules out before it and afterwards; `conflicts` has the rest. Pure."""
+"""An adoption rules out some edits before it and afterwards. `conflicts` refuses the others."""
 
 from collections.abc import Iterator
 
@@ -28,7 +28,7 @@ def ruled_out(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
-    """The stack has created the cluster, or has begun to."""
+    """Refuse to adopt a cluster that this stack has created, or has begun to create."""
     if plan.previous.members or plan.unfinished_destroy:
         yield Problem(
             plan.place,

@@ -1,1 +1,1 @@
-"""Decides what an update can take back after a destroy that has not finished."""
+"""This package decides what an update can take back after a destroy that has not finished."""

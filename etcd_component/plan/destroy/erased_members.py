@@ -1,4 +1,4 @@
-"""The members that an unfinished destroy has erased, and the recovery of their data. Pure.
+"""This module finds the members that an unfinished destroy has erased, and advises a recovery.
 
 With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
 other nodes, and deletes the CA and root's password, so no update can continue that cluster. The
@@ -26,7 +26,7 @@ _FILE: Final = "./final.db"
 
 
 class Kept(Enum):
-    """What stays of a member's data when it is uninstalled."""
+    """An uninstall keeps this much of a member's data."""
 
     FINAL_SNAPSHOT = auto()
     DATA = auto()
@@ -36,17 +36,17 @@ class Kept(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Remains:
-    """A cluster that has lost members to a destroy."""
+    """A destroy has erased some members of this cluster."""
 
     gone: tuple[str, ...]
-    """Their names, or their addresses if the state no longer has the names."""
+    """The erased members have these names, or these addresses if the state has lost the names."""
     left: Mapping[str, str]
-    """The data directories of the other members, by name."""
+    """The other members have these data directories, by name."""
     kept: Kept
 
     @property
     def loss(self) -> str:
-        """What has become of the members, as a clause."""
+        """Return a clause that says what has become of the members."""
         count = f"{len(self.gone)} of {len(self.gone) + len(self.left)} members"
         which = f"{count} ({join_words(self.gone)})"
         return {
@@ -58,7 +58,7 @@ class Remains:
 
 
 def remains(record: ClusterRecord) -> Remains | None:
-    """What the state shows; None unless an unfinished destroy has uninstalled a member.
+    """Return what is left, or None unless an unfinished destroy has uninstalled a member.
 
     During an adoption, a destroy hands the members back instead.
     """
@@ -75,7 +75,7 @@ def remains(record: ClusterRecord) -> Remains | None:
 
 
 def _kept(record: ClusterRecord) -> Kept:
-    """Both settings are the same for all members, so those that are left show them."""
+    """Infer what the erased members have kept from the others, which have the same settings."""
     if not record.installed:
         return Kept.UNKNOWN
     if not any(each.removes_data for each in record.installed):
@@ -85,7 +85,7 @@ def _kept(record: ClusterRecord) -> Kept:
 
 
 def removal(*, shares_stack: bool) -> Remedy:
-    """How the stack lets go of a cluster. A destroy would take its other clusters too."""
+    """Return the remedy that removes a cluster. A destroy would remove the other clusters too."""
     if not shares_stack:
         return Remedy("run {destroy}", destroy=DESTROY)
     return Remedy(
@@ -111,7 +111,7 @@ def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
 
 
 def _save(found: Remains, remove: Remedy) -> Remedy:
-    """The steps after which the nodes are free, and the newest data is in one file."""
+    """Return the steps that free the nodes and save the newest data in one file."""
     names = join_words([*found.left])
     newest = _by_hand(
         f"copy this destroy's final snapshot with the highest revision from {FINAL_SNAPSHOTS} on"
@@ -142,7 +142,7 @@ def _by_hand(words: str) -> Manual:
 
 
 def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
-    """What `etcd-cluster destroy` says about a cluster that has lost members; else empty."""
+    """Return the warning of `etcd-cluster destroy`; empty unless the cluster has lost members."""
     found = remains(record)
     if found is None:
         return ""

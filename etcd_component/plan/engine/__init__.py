@@ -1,1 +1,1 @@
-"""Checks how Pulumi is used: its options, saved plans, several reviews and migrated states."""
+"""This package checks the use of Pulumi: options, saved plans, reviews and migrated states."""

@@ -1,4 +1,4 @@
-"""What the first update after a migration from release 0.1 must not remove. Pure.
+"""The first update after a migration from release 0.1 must not remove anything.
 
 Pulumi deletes with the scripts in the state, and a converted one has none yet.
 """
@@ -17,7 +17,7 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def pending(previous: StackRecord) -> list[str]:
-    """The clusters that were converted, and whose first update has not finished."""
+    """Return the clusters that were converted, and whose first update has not finished."""
     return [name for name, each in previous.clusters.items() if each.is_migrating]
 
 

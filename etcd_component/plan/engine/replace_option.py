@@ -1,4 +1,4 @@
-"""Refusals of unsafe `--replace`, `--target-replace` and `pulumi state taint`.
+"""This module refuses unsafe uses of `--replace`, `--target-replace` and `pulumi state taint`.
 
 Pulumi replaces the single resource, which could uninstall a running member, and does not tell the
 program. So the program reads the command line of the `pulumi` that runs it, and the state.
@@ -49,7 +49,7 @@ def _replaced(plan: StackPlan) -> list[ResourceRecord]:
 
 
 def _component(resource: ResourceRecord, previous: StackRecord) -> str:
-    """The monitor or cluster of a resource, whose name begins with its instance or its cluster."""
+    """Return the monitor or cluster that owns a resource, by the prefix of the resource's name."""
     if resource_types.is_within(resource.urn, resource_types.MONITOR):
         return resource_names.MONITOR
     clusters = {name: name for name in previous.clusters}
@@ -69,7 +69,7 @@ def _errors(replaced: Sequence[ResourceRecord]) -> tuple[Problem, ...]:
 
 
 def _as_expression(pattern: str) -> str:
-    """A pattern of URNs as a regular expression: as in Pulumi, `*` matches no colon, `**` all."""
+    """Convert a URN pattern to a regular expression. As in Pulumi, only `**` matches a colon."""
     parts = (re.escape(part).replace(r"\*", "[^:]*") for part in pattern.split("**"))
     return ".*".join(parts)
 
@@ -79,7 +79,7 @@ def _location(resource: ResourceRecord) -> str:
 
 
 def _objection(resource: ResourceRecord) -> tuple[str, Remedy] | None:
-    """Problem and fix; None if the resource may be replaced."""
+    """Return the problem and its fix, or None if the resource may be replaced."""
     is_of_instance = resource_types.is_within(resource.urn, resource_types.INSTANCE)
     if is_of_instance and (instance := resource.claim_of):
         return (
@@ -121,7 +121,7 @@ def _omit(resource: ResourceRecord) -> Remedy:
 
 
 def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
-    """Several members of a cluster: each would leave and join again, all at the same time."""
+    """Refuse to replace several members of a cluster, which would all leave at the same time."""
     clusters: dict[str, list[str]] = {}
     for resource in replaced:
         if instance := resource.membership_of:

@@ -11,7 +11,10 @@ STATE_ONLY = "removed from the state only (retain_on_delete)"
 
 
 def real_removal(subject: str = "it") -> Remedy:
-    """The way to a removal that runs. Pulumi takes the option from the last update."""
+    """Return the remedy that really removes a retained resource.
+
+    It needs two updates, because Pulumi takes the option from the last update.
+    """
     return Remedy(
         "To remove {subject} for real, {keep}, run {up} without retain_on_delete, and then remove"
         " {subject}",

@@ -1,1 +1,1 @@
-"""Decides how machines are claimed, and judges those that are new, replaced or down."""
+"""This package plans the claims of machines, and checks those that are new, replaced or down."""

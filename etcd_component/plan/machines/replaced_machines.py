@@ -1,4 +1,4 @@
-"""Members whose machines are replaced: the edit that brings them back, or a refusal. Pure."""
+"""This module refuses members on replaced machines, and names the edit that brings them back."""
 
 from collections.abc import Container, Iterator, Mapping
 
@@ -13,7 +13,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 
 def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
-    """Whether another resource has taken, or is about to take, the place of a recorded one."""
+    """Tell whether another resource has replaced a recorded one, or is about to."""
     before, now = previous.of(instance.name).resource_ids, instance.node.resource_ids
     return bool(before.difference(now) and now - before) and not instance.lost
 
@@ -85,7 +85,7 @@ def refusals(
 
 
 def new_member(instance: Instance, former_address: str) -> str:
-    """The edit for a machine that is replaced by one with another address."""
+    """Return the edit for a machine that is replaced by one with another address."""
     return Text(
         "give the node a new {etcd_seq}: the new member joins before {name} leaves, which needs"
         " {etcd_safeguard} to be off already. If it is on, and the others keep their quorum,"
@@ -102,13 +102,13 @@ def _rejoin(instance: Instance) -> str:
 
 
 def _voters(plan: ClusterPlan) -> list[Instance]:
-    """Those that count for the quorum now: no new ones, but those that are just marked lost."""
+    """Return the current voters, including those just marked lost, but no new instances."""
     names = plan.previous.present
     return [each for each in plan.cluster.instances if each.name in names and not each.learner]
 
 
 def _cost(plan: ClusterPlan, names: Container[str]) -> str:
-    """What the loss of these members does to the cluster; empty if it can replace them."""
+    """Say what the loss of these members does to the cluster; empty if it can replace them."""
     voters = _voters(plan)
     left = sum(not (each.lost or each.name in names) for each in voters)
     if left == len(voters) or left >= quorum(len(voters)) or plan.restore:

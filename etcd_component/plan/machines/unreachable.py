@@ -1,4 +1,4 @@
-"""Which machines an urgent update leaves out, because they are down. Pure.
+"""This module decides which machines an urgent update leaves out, because they are down.
 
 Every rollout waits until all nodes have their files, so one machine that is down would keep the
 others from the quota that brings back writes. It would also keep the user of a removed client from
@@ -22,7 +22,7 @@ from etcd_component.shared.space import defrag
 
 
 def to_ask(plan: ClusterPlan) -> list[Instance]:
-    """The members, if the update may bring them a higher quota; else none.
+    """Return the members if the update may raise their quota, and otherwise none.
 
     The state does not say which quota an interrupted rollout has left them with.
     """
@@ -42,7 +42,7 @@ def left_out(
     silent: Collection[str],
     members: Sequence[ObservedMember],
 ) -> Cluster:
-    """The cluster with its absent instances marked.
+    """Return the cluster with its absent instances marked.
 
     `silent` are the instances that accept no SSH login or lack a disk, and `members` is what
     another one sees.
@@ -59,7 +59,7 @@ def left_out(
 
 
 def without(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
-    """The cluster with these instances marked as absent."""
+    """Return the cluster with these instances marked as absent."""
     marked = (replace(each, is_absent=each in absent) for each in cluster.instances)
     return replace(cluster, instances=tuple(marked))
 

@@ -1,1 +1,1 @@
-"""Decides which members found, join, restart, move or leave, and refuses unsafe changes."""
+"""This package plans which members found, join, restart, move or leave, and checks that."""

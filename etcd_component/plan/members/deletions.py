@@ -44,7 +44,10 @@ def no_login_to_leave(plan: StackPlan) -> Iterator[Problem]:
 
 
 def _only_warns(plan: StackPlan) -> bool:
-    """An update fails only after its other steps, but a failed preview would prevent those too."""
+    """Tell whether to warn instead of refusing.
+
+    An update fails only after its other steps, but a failed preview would prevent those too.
+    """
     return plan.run.is_preview and (ssh_logins.is_cure(plan) or not plan.run.needs_all_steps)
 
 

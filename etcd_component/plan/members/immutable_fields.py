@@ -1,4 +1,4 @@
-"""What an instance keeps once it has joined: its data directory and its role."""
+"""An instance keeps its data directory and its role once it has joined."""
 
 from collections.abc import Container, Iterator, Sequence
 
@@ -10,7 +10,7 @@ from etcd_component.plan.types import ClusterPlan
 
 
 def origin(instance: Instance) -> list[str]:
-    """The value of the Stash that remembers the origin of an instance."""
+    """Return the value of the Stash that remembers the origin of an instance."""
     return [instance.node.address, instance.data_dir, "learner" if instance.learner else "voter"]
 
 
@@ -32,7 +32,7 @@ def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[
 def refusal(
     instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
 ) -> Problem | None:
-    """Why a member cannot have this address, data directory or role; None if it can.
+    """Say why a member cannot have this address, data directory or role; None if it can.
 
     `recorded` is its origin; empty if it is unknown. `moves` checks the address if it `has_moved`.
     """

@@ -1,4 +1,4 @@
-"""Members whose machines have new addresses, and what keeps them from moving. Pure."""
+"""This module plans the moves of members to new addresses, and refuses those that would fail."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit
@@ -74,7 +74,7 @@ def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
-    """Whether the member list is known to have another peer URL than the declared one.
+    """Tell whether the member list is known to have another peer URL than the declared one.
 
     After an interrupted update the installed URL may not be the listed one, and the edit may
     revert it. Then the node decides, which sees the list.
@@ -87,7 +87,7 @@ def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
 
 
 def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether a member has another peer port than the declared one."""
+    """Tell whether a member has another peer port than the declared one."""
     urls = previous.peer_urls
     return any(
         urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port

@@ -1,4 +1,4 @@
-"""Members that an update removes, and edits that would remove more than they say.
+"""This module finds the members that an update removes, and refuses unintended removals.
 
 A renamed cluster is for Pulumi one that is destroyed and another that is new.
 """
@@ -31,13 +31,13 @@ def contested(stack: StackPlan) -> list[Instance]:
 
 
 def successor(recorded: InstanceRecord, occupants: Occupants) -> str:
-    """The instance that was seen on its machine in its place; empty if none was."""
+    """Return the instance that was seen on the recorded one's machine; empty if no other was."""
     seen = occupants.get((recorded.cluster, recorded.address), "")
     return "" if seen == recorded.name else seen
 
 
 def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
-    """The instances of the last update that are missing from the inventory."""
+    """Return the instances of the last update that are missing from the inventory."""
     declared = {instance.name for cluster in clusters for instance in cluster.instances}
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
@@ -59,7 +59,7 @@ def unsafe(plan: StackPlan) -> list[Problem]:
 
 
 def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
-    """A new number for an address that is another member of the same cluster."""
+    """Refuse a new number for an address that belongs to another member of the same cluster."""
     for plan in plans:
         record, cluster = plan.previous, plan.cluster
         holders = _holders(record.instances.values())
@@ -104,7 +104,10 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
 def _may_be_another_machine(
     previous: ClusterRecord, holder: InstanceRecord, instance: Instance
 ) -> bool:
-    """Whether the host key leaves it open who has the address now; the data there then shows it."""
+    """Tell whether the host key leaves open which machine has the address.
+
+    Its data then decides.
+    """
     former, own = holder.claimed_with, previous.of(instance.name).claimed_with
     if former is None:
         return False
@@ -115,7 +118,7 @@ def _may_be_another_machine(
 def _renamed(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
 ) -> Iterable[Problem]:
-    """A cluster that is missing while a new one has its addresses."""
+    """Refuse to drop a cluster from the inventory while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
     # Anywhere else, that would destroy more than this cluster.
     is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
@@ -155,7 +158,7 @@ def _renamed(
 def _moved(
     previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
 ) -> Iterable[Problem]:
-    """A machine that would move from one cluster to another in one update."""
+    """Refuse to move a machine from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _holders(undeclared(previous, clusters))
     for cluster in clusters:
@@ -184,7 +187,7 @@ def _moved(
 def _protected(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
 ) -> Iterable[Problem]:
-    """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
+    """Refuse to remove members that `etcd_safeguard` protects. Pulumi would refuse that too."""
     missing = _missing_clusters(previous, clusters)
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         protected = [instance for instance in instances if instance.protected and not instance.lost]
@@ -227,7 +230,7 @@ def _protected(
 
 
 def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:
-    """The instances of each cluster, by number."""
+    """Group the instances by cluster, sorted by number."""
     ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
     return {name: [*group] for name, group in groupby(ordered, key=lambda each: each.cluster)}
 
@@ -237,14 +240,14 @@ def _joined(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
 
 
 def _holders(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:
-    """Members by address, without instances that never joined: their addresses may still change."""
+    """Return the members by address. Omit instances that never joined, whose address may change."""
     return {instance.address: instance for instance in _joined(instances) if instance.address}
 
 
 def _missing_clusters(
     previous: StackRecord, clusters: Iterable[Cluster]
 ) -> dict[str, list[InstanceRecord]]:
-    """The members of clusters that are missing from the inventory, by cluster."""
+    """Return the members of clusters that are missing from the inventory, by cluster."""
     declared = {cluster.name for cluster in clusters}
     members = _joined(previous.instances.values())
     return by_cluster(member for member in members if member.cluster not in declared)

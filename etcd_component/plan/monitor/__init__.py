@@ -1,1 +1,1 @@
-"""Plans the monitor of a stack."""
+"""This package plans the monitor of a stack."""

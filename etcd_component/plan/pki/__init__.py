@@ -1,1 +1,1 @@
-"""Plans CAs, certificates and revocations, and refuses edits that would break TLS."""
+"""This package plans CAs, certificates and revocations, and refuses edits that would break TLS."""

@@ -1,4 +1,4 @@
-"""Cipher suites that the certificates of the members cannot serve. Pure.
+"""The certificates of the members cannot serve all cipher suites.
 
 No trial shows this: the agent and the peers use TLS 1.3, which ignores the setting.
 """

@@ -1,4 +1,4 @@
-"""The whole way from a cluster's present CAs to the declared ones, as one remedy. Pure."""
+"""This module builds one remedy that leads from a cluster's present CAs to the declared ones."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,9 +20,9 @@ _EXCHANGE: Final = Remedy(
 
 
 def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
-    """The updates that replace an edit which skips steps of a rotation.
+    """Return the updates to run instead of an edit that skips steps of a rotation.
 
-    `may_sign`: whether all members run with the declared signer among their trusted CAs.
+    `may_sign` says whether all members run with the declared signer among their trusted CAs.
     """
     settings, signer = plan.cluster.settings, _present_signer(plan.previous)
     if signer == EXTERNAL == settings.signer and not may_sign:
@@ -71,7 +71,7 @@ def _update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
 
 
 def _last_update(cluster: Cluster) -> Remedy:
-    """Back to the edit that was refused."""
+    """Return the last step, which repeats the refused edit."""
     settings = cluster.settings
     if settings.ca_trusted:
         trusted = Edit("etcd_ca_trusted", settings.ca_trusted)
@@ -85,12 +85,12 @@ def _last_update(cluster: Cluster) -> Remedy:
 
 
 def _trusted_lists(previous: ClusterRecord) -> list[tuple[Authority, ...]]:
-    """Each list of several CAs that all members have run with."""
+    """Return each list of several CAs that all members have run with."""
     return [tuple(map(cas_in_use.of_label, labels)) for labels in sorted(previous.pki.trusted)]
 
 
 def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Authority, ...]:
-    """A list with these CAs. That of the members is preferred, because another restarts them."""
+    """Return a list with these CAs. Prefer the members' list, because another restarts them."""
     fitting = (each for each in _trusted_lists(previous) if {*needed} <= {*each})
     return next(fitting, needed)
 
@@ -100,7 +100,10 @@ def _needed(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
 
 
 def _present_signer(previous: ClusterRecord) -> Authority:
-    """The CA that last signed all certificates. Members that keep theirs have no record of it."""
+    """Return the CA that last signed all certificates.
+
+    No record names it if members keep their own.
+    """
     unrecorded: Authority = EXTERNAL if previous.pki.external_ca else 1
     return max(map(cas_in_use.of_label, previous.pki.signing), key=_number, default=unrecorded)
 

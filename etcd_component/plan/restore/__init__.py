@@ -1,1 +1,1 @@
-"""Plans a restore, and the fencing of the machines that miss it."""
+"""This package plans a restore, and the fencing of the machines that miss it."""

@@ -1,4 +1,4 @@
-"""Edits after which the fence may no longer stop a machine that missed a restore. Pure."""
+"""This module warns of edits that weaken the fence against machines that missed a restore."""
 
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
@@ -30,7 +30,7 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def of_destroy(previous: ClusterRecord) -> Iterator[str]:
-    """The same for a cluster that is destroyed, as a sentence without its full stop."""
+    """Warn that a destroy ends the fence, in a sentence without its full stop."""
     if machines := previous.left_behind:
         yield (
             f"cluster {previous.name} was restored without {_named(machines)}, and after the"
@@ -64,7 +64,7 @@ def _changes_peer_port(plan: ClusterPlan) -> bool:
 
 
 def _of_members(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
-    """The changes that take away an address at which the lost machines look for their cluster."""
+    """Yield the changes that remove an address at which lost machines look for their cluster."""
     if moving := [each.name for each in plan.moving]:
         yield f"the move of {join_words(moving)}"
     members, staying = plan.previous.present, {each.name for each in plan.cluster.present}

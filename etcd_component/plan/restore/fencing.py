@@ -1,4 +1,4 @@
-"""Machines that a restore leaves behind, and the conditions of their return. Pure."""
+"""This module finds the machines that miss a restore, and decides when they may return."""
 
 from collections.abc import Iterator
 
@@ -39,7 +39,10 @@ def _left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[L
 
 
 def _is_taken_back(previous: ClusterRecord, cluster: Cluster, machine: LeftBehind) -> bool:
-    """Whether it has a member again. One that has moved to its address is another machine."""
+    """Tell whether the machine has a member again.
+
+    A member that moved to its address does not count.
+    """
     return any(
         instance.node.address == machine.address
         and (instance.name == machine.name or not previous.has_moved(instance))
@@ -72,7 +75,7 @@ def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
 def _missing_edits(
     previous: ClusterRecord, cluster: Cluster, restored: int, missed: list[Instance]
 ) -> Remedy | None:
-    """What the inventory lacks for their return; None if nothing."""
+    """Return the edits that the members need to return, or None if the inventory has them all."""
     current = [
         member.name
         for member in previous.instances.values()
@@ -112,7 +115,7 @@ def _missing_edits(
 
 
 def _rejoining(instance: Instance, rejoin: int) -> str:
-    """The declaration of an instance with a new `etcd_rejoin`."""
+    """Return the declaration of an instance with a new `etcd_rejoin`."""
     values = Remedy(
         "{etcd_seq:{seq}}, {edit}",
         seq=instance.seq,

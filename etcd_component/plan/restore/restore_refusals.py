@@ -1,4 +1,4 @@
-"""Restores that could replace the wrong data, or leave two clusters serving."""
+"""These checks refuse restores that could replace the wrong data, or leave two clusters serving."""
 
 from collections.abc import Iterator
 
@@ -81,7 +81,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
 
 
 def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
-    """The problem of a number that was used."""
+    """Refuse a restore whose number was already used."""
     wanted, last, source = (
         plan.cluster.settings.restore,
         plan.previous.restored,

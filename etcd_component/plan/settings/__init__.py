@@ -1,1 +1,1 @@
-"""Plans and checks changes of etcd's settings, its version, the zones and the timers."""
+"""This package plans and checks changes of etcd's settings and version, zones and timers."""

@@ -1,4 +1,4 @@
-"""What the faults of a release of etcd mean for the users of one cluster. Pure."""
+"""These checks find the bugs of an etcd release that affect the users of a cluster."""
 
 from collections.abc import Iterator
 
@@ -15,7 +15,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import Finding
 
 _NAMED = 5
-"""The number of users that a message names."""
+"""A message names at most this many users."""
 
 
 def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
@@ -38,14 +38,14 @@ def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def check_adoption(settings: Settings) -> None:
-    """Raises InvalidValue if the inspected adoption would take the member list from Patroni."""
+    """Raise InvalidValue if Patroni could no longer read the member list after the adoption."""
     found, locked_out = settings.adoption, _locked_out_patroni(settings)
     if found and locked_out and (found.upgraded_from or not found.auth):
         raise InvalidValue(locked_out.problem, locked_out.fix)
 
 
 def _patroni_users(settings: Settings) -> list[str]:
-    """The declared ones without the role root."""
+    """Return the declared users of Patroni that lack the role root."""
     patroni = (each for each in settings.clients if each.kind == clients.PATRONI)
     return [each.name for each in patroni if ROOT not in each.roles]
 
@@ -97,7 +97,7 @@ def _reading_too_much(cluster: Cluster) -> Iterator[str]:
 
 
 def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
-    """Whether the user may read a key, and has no permission for all keys from there on."""
+    """Tell whether the user may read a key, and has no permission for all keys from there on."""
     roles = (role for role in cluster.all_roles if role.name in user.roles)
     spans = [each.span for role in roles for each in role.permissions if each.access != "write"]
     return ROOT not in user.roles and bool(spans) and (min(spans)[0], NO_END) not in spans
@@ -135,7 +135,7 @@ def _how_to_install(settings: Settings, version: str) -> str:
 
 
 def _without_checksums(settings: Settings) -> str:
-    """The recommended release as an alternative, if one update can reach it."""
+    """Offer the recommended release as an alternative, if one update can reach it."""
     if versions.older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
         return ""
     return Text(

@@ -1,4 +1,4 @@
-"""These values say what an update does to settings, zones, timers and the first backup."""
+"""These values say what an update does to settings, zones and timers, and if it backs up first."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

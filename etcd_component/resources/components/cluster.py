@@ -1,4 +1,4 @@
-"""EtcdCluster: the component that runs one etcd cluster."""
+"""The component `EtcdCluster` runs one etcd cluster."""
 
 import asyncio
 import os
@@ -78,11 +78,11 @@ _OUTPUTS: Final = {
     "client_key": "client.key",
     "clients": "client_bundles",
 }
-"""The attribute behind each output."""
+"""Each output takes its value from this attribute."""
 
 
 class _Attribute(Generic[_OfModel, _OfArguments]):
-    """An attribute of the cluster's resources, or an Output of it if they wait for Inputs."""
+    """This descriptor reads an attribute of the resources, as an Output if they wait for Inputs."""
 
     def __set_name__(self, _: type, name: str) -> None:
         self._name = name
@@ -100,11 +100,11 @@ class _Attribute(Generic[_OfModel, _OfArguments]):
 
 
 _Always: TypeAlias = _Attribute[_OfModel, _OfModel]
-"""An attribute that has one type, however the cluster was made."""
+"""Such an attribute has one type, however the cluster was made."""
 
 
 class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
-    """An etcd cluster on Linux machines.
+    """This component runs an etcd cluster on Linux machines.
 
     Raft membership is the resource lifecycle: creating an instance joins it, updating it restarts
     it safely, deleting it removes the member. Of a cluster that is made from arguments, all
@@ -114,31 +114,34 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
     """
 
     finished: pulumi.Resource
-    """Created when the cluster runs and all declared users can log in."""
+    """Pulumi creates this resource when the cluster runs and all declared users can log in."""
     outputs = _Attribute[ModelExports, ArgumentExports]()
-    """What a stack exports for this cluster; keys and passwords are secret."""
+    """A stack exports these values for the cluster. Keys and passwords are secret."""
     model = _Attribute[Cluster, pulumi.Output[Cluster]]()
     client_urls = _Attribute[str, TextOutput]()
-    """Client URLs of the voters, separated by commas."""
+    """The voters have these client URLs, separated by commas."""
     endpoints = _Attribute[list[str], ListOutput[str]]()
-    """The voters as a list of `host:port`."""
+    """This list has the `host:port` of each voter."""
     ca_cert = _Always[pulumi.Output[str]]()
-    """PEM of all trusted CAs."""
+    """This PEM text contains all trusted CAs."""
     client = _Attribute[Identity, KeyPairOutput]()
-    """The administrator's certificate and key."""
+    """The administrator connects with this certificate and key."""
     clients = _Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
-    """Certificates and keys of the declared clients, by client name."""
+    """The declared clients have these certificates and keys, by client name."""
     client_bundles = _Always[BundlesOutput]()
-    """Credentials and configuration of the declared clients, by client name."""
+    """Each declared client finds its credentials and configuration here, under its name."""
     root_password = _Always[pulumi.Output[str]]()
     passwords = _Attribute[dict[str, pulumi.Output[str]], PasswordsOutput]()
-    """Passwords of declared users and clients, by name; known once etcd accepts them."""
+    """Declared users and clients have these passwords, by name.
+
+    They resolve once etcd accepts them.
+    """
     user_passwords = _Always[PasswordsOutput]()
-    """The same as one secret."""
+    """This one secret contains all of `passwords`."""
     monitoring_client = _Attribute[Identity, KeyPairOutput]()
-    """Certificate and key for reading metrics. Without a password they allow nothing else."""
+    """This certificate and key can read metrics. Without a password they allow nothing else."""
     monitoring = _Always[DocumentOutput]()
-    """Values and ready-made files for a monitoring system of one's own."""
+    """Your own monitoring system can use these values and ready-made files."""
     monitored = _Always[pulumi.Output[MonitoredCluster]]()
     given: _Always[BundlesOutput] = deprecated.attribute("given", "client_bundles")
     watcher: _Attribute[Identity, KeyPairOutput] = deprecated.attribute(
@@ -237,12 +240,12 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
 
     @property
     def etcdctl_env(self) -> pulumi.Output[str]:
-        """Deprecated: shell text that sets the variables of etcdctl."""
+        """Return shell text that sets the variables of etcdctl. This property is deprecated."""
         return cast("pulumi.Output[str]", deprecated.etcdctl_env(self.outputs, warns=True))
 
     @property
     def registered(self) -> ClusterResources | asyncio.Future[ClusterResources]:
-        """For `Monitor`: the children, or their future if they wait for Inputs."""
+        """Return the children for `Monitor`, or their future if they wait for Inputs."""
         return self._resources
 
     def _outputs(self) -> dict[str, Any]:
@@ -268,7 +271,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         return inputs.output(value(), self.finished)
 
     def _with_options(self, model: Cluster) -> Cluster:
-        """`protect=True` is the safeguard."""
+        """Turn the safeguard on if the component has `protect=True`."""
         if not self._protect:
             return model
         return replace(model, settings=replace(model.settings, safeguard=True))
@@ -284,7 +287,11 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         return plan_cluster(self._run.previous.cluster(model.name), model, time.time())
 
     def _add_finished(self, name: str, steps: pulumi.Input[Sequence[pulumi.Resource]]) -> None:
-        """What depends on a component waits for the children that it has at that moment."""
+        """Register `finished`, which waits for all steps.
+
+        A resource that depends on a component waits only for the children that exist at that
+        moment.
+        """
         opts = pulumi.ResourceOptions(parent=self, protect=False, depends_on=steps)
         self.finished = pulumi.Stash(resource_names.record(name, "ready"), input=True, opts=opts)
         self._run.finished.append(self.finished)
@@ -312,7 +319,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
 
 
 def _is_assumed(configuration: Configuration, attribute: str) -> bool:
-    """Whether a preview has only assumed a value that the attribute may depend on.
+    """Tell whether a preview has only assumed a value that the attribute may depend on.
 
     A member's recorded address counts as certain: it only changes if its machine moves.
     """
@@ -330,7 +337,7 @@ def _is_assumed(configuration: Configuration, attribute: str) -> bool:
 
 
 def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[str]]:
-    """The names of resources by the option that they have; see `state.reading`."""
+    """Return the names of the resources that have each option; see `state.reading`."""
     lost = [each.name for each in model.instances if each.lost]
     retained = [model.name, *lost] if retain else lost
     guarded = [
@@ -342,7 +349,7 @@ def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[s
 
 
 def by_cluster(outputs: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
-    """What a stack exports: each output as a map from the cluster's name to its value.
+    """Return what a stack exports: each output as a map from the cluster's name to its value.
 
     A single cluster gives a map with one entry, so that readers meet one shape in every stack.
     """

@@ -1,4 +1,4 @@
-"""The monitor: one machine that monitors all clusters of the stack."""
+"""The monitor is one machine that watches all clusters of the stack."""
 
 import asyncio
 import os
@@ -32,14 +32,14 @@ from etcd_component.state import formats
 
 @dataclass(frozen=True, slots=True)
 class MonitorArgs:
-    """The monitor's settings, and all clusters of the stack."""
+    """A monitor takes its settings and all clusters of the stack."""
 
     monitor: MonitorSettingsArgs | Mapping[str, Any] | Model
     clusters: Sequence[EtcdCluster]
 
 
 class Monitor(pulumi.ComponentResource):
-    """VictoriaMetrics and vmalert on a machine of their own.
+    """This component runs VictoriaMetrics and vmalert on a machine of their own.
 
     It is installed after the clusters, so that a monitor that fails delays none of them.
     """
@@ -107,7 +107,7 @@ class Monitor(pulumi.ComponentResource):
 
     @property
     def outputs(self) -> dict[str, str | pulumi.Output[str]]:
-        """What a stack exports for its monitor; the password is secret."""
+        """Return what a stack exports for its monitor; the password is secret."""
         names = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
         pending = self._pending
         if pending is None:

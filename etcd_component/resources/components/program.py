@@ -1,4 +1,4 @@
-"""The program of a stack whose configuration has an inventory."""
+"""This program runs a stack whose configuration has an inventory."""
 
 import os
 from collections.abc import Mapping
@@ -78,7 +78,7 @@ def run_stack() -> None:
 
 
 def _environment() -> dict[str, str]:
-    """With our settings in the project's namespace, which an inline program's variables lack."""
+    """Return the environment with the project's settings, which an inline program lacks there."""
     keys = (f"{pulumi.get_project()}:{key}" for key in KEYS)
     values = {key: value for key in keys if (value := pulumi.runtime.get_config(key))}
     return with_configuration(os.environ, values)

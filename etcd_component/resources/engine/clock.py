@@ -1,4 +1,4 @@
-"""The time on the machine that runs Pulumi, as an output: a saved plan leaves it open."""
+"""This module reads the local clock as an output, so that a saved plan leaves the time open."""
 
 import time
 

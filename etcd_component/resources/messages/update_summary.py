@@ -1,4 +1,4 @@
-"""The summary of an update, per cluster."""
+"""This module shows the summary of an update for each cluster."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any

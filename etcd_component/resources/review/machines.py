@@ -1,4 +1,4 @@
-"""The machines of an update: which resources they are, their boot, and their logins."""
+"""This module identifies the machines of an update, waits for their boot, and tries logins."""
 
 import asyncio
 import hashlib
@@ -21,7 +21,10 @@ from etcd_component.resources.messages import display
 async def identified(
     configuration: Configuration, arguments: Inputs, places: Mapping[int, str]
 ) -> Configuration:
-    """The configuration with its nodes' `resource_ids`; `places` are their arguments by number."""
+    """Add the nodes' `resource_ids` to the configuration.
+
+    `places` are their arguments by number.
+    """
     nodes = {}
     for instance in configuration.clusters[0].instances:
         ids = [
@@ -77,7 +80,7 @@ async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
 
 
 def _with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
-    """The configuration with the monitor's former address, if only its machine's is new."""
+    """Add the monitor's former address, if the same machine has only got a new one."""
     monitor, is_offline = (
         configuration.monitor,
         pulumi.runtime.is_dry_run() and not configuration.drift,

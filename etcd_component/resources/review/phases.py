@@ -42,9 +42,9 @@ class UpdateReview:
         whole_stack: bool = False,
         words: Callable[[str], str] = str,
     ) -> None:
-        """`whole_stack`: the program has no cluster and no monitor but those of `configuration`.
+        """Prepare the review. `words` rewrites each message.
 
-        `words` rewrites each message.
+        With `whole_stack`, the program has no cluster and no monitor outside `configuration`.
         """
         self._run, self._given, self._whole_stack = run.current(), configuration, whole_stack
         self._report = Reporter(self._run, words)
@@ -152,7 +152,7 @@ class UpdateReview:
 
 
 class Review(UpdateReview):
-    """A review that is performed when it is made, as released programs expect.
+    """This review runs as soon as it is created, as released programs expect.
 
     An `EtcdCluster` reviews itself. One review of several clusters refuses before any of them is
     changed: create it before they are registered, and call `finish` after.
@@ -161,11 +161,11 @@ class Review(UpdateReview):
     def __init__(
         self, plan: Configuration, *, whole_stack: bool = False, words: Callable[[str], str] = str
     ) -> None:
-        """Raises InvalidInventory, and RunError if a machine hangs."""
+        """Perform the review. Raises InvalidInventory, and RunError if a machine hangs."""
         super().__init__(plan, whole_stack=whole_stack, words=words)
         self.perform()
 
     @property
     def plan(self) -> Configuration:
-        """What to register."""
+        """Return the configuration to register."""
         return self.configuration

@@ -34,7 +34,7 @@ _ROLLING = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Reporter:
-    """It gives the messages of one review to Pulumi, after `words` has rewritten them."""
+    """A reporter passes the messages of one review to Pulumi, after `words` has rewritten them."""
 
     run: Run
     words: Callable[[str], str] = str

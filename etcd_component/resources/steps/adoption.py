@@ -1,4 +1,4 @@
-"""The resources that only an adopted cluster has: its record, and the end of the adoption."""
+"""These resources record an adoption and finish it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
@@ -15,7 +15,7 @@ from etcd_component.resources.steps.instance import Instance
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
-    """Remember what the inspection found. No node may be claimed before.
+    """Record what the inspection found. This must happen before any node is claimed.
 
     Raises RunError for a model that no review has completed: it would turn authentication on.
     """
@@ -49,7 +49,7 @@ def authenticated(
 def guard_order(
     context: ClusterContext, guards: Sequence[pulumi.Resource]
 ) -> pulumi.ResourceOptions:
-    """The options of an instance's guard; `guards` are those of the instances before it."""
+    """Return the options of an instance's guard. `guards` are those of the earlier instances."""
     adoption = context.plan.adoption
     if adoption and adoption.is_pending:
         # Deleting a guard hands its member back, which restarts it: one at a time.

@@ -1,4 +1,4 @@
-"""Uploading the agent to a machine, and its first run, which claims the machine."""
+"""These steps upload the agent to a machine, and run it once to claim that machine."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -88,7 +88,7 @@ def claim(
 
 
 def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool]) -> Scripts:
-    """The lines of a claim with --terms, unless that option alone would run it again.
+    """Add --terms to the command lines of a claim, unless that alone would run it again.
 
     So a change from an inventory to arguments has no diff, and the next claim brings the new words.
     """
@@ -104,7 +104,7 @@ def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool])
 
 
 def _pack() -> str:
-    """Write the agent's file; its local path. Raises RunError."""
+    """Write the agent's file, and return its local path. Raises RunError."""
     try:
         path = "agent" if sdk.is_mocked() else agent_file.put()
     except OSError as error:

@@ -1,4 +1,4 @@
-"""The resources of one cluster, in the order of an update."""
+"""This module registers the resources of one cluster, in the order of an update."""
 
 import hashlib
 from collections.abc import Mapping, Sequence
@@ -33,12 +33,12 @@ from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 
 
 class ClusterResources:
-    """Registers the children of an `EtcdCluster`, which documents the attributes."""
+    """This class registers the children of an `EtcdCluster`, which documents the attributes."""
 
     steps: Sequence[pulumi.Resource]
-    """The resources that succeed in a complete update."""
+    """These resources succeed in a complete update."""
     settled: pulumi.Input[Sequence[pulumi.Resource]]
-    """The lasting ones, known once the update has also handed the leadership to its zone."""
+    """These lasting steps resolve once the update has also handed the leadership to its zone."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class ClusterResources:
         *,
         is_retained: bool = False,
     ) -> None:
-        """`sources` are by instance name; a cluster from an inventory has none."""
+        """Register the plan. `sources` are by instance name, and an inventory has none."""
         self.plan = plan
         self._is_retained = is_retained
         self.model = args = plan.cluster
@@ -100,11 +100,11 @@ class ClusterResources:
         ]
 
     def _lasting(self, steps: Sequence[pulumi.Resource]) -> list[pulumi.Resource]:
-        """The steps without those of a restore, on which the next update would no longer depend."""
+        """Return the steps except those of a restore, on which the next update would not depend."""
         return [step for step in steps if step not in self._restore_steps]
 
     def _recall_clients(self) -> dict[str, Client]:
-        """The declared clients by name, with the certificates issued to them so far."""
+        """Return the declared clients by name, with the certificates issued to them so far."""
         certificates = self.plan.pki.certificates.clients
         return {
             client.name: Client(client, certificates[client.name], self._child)
@@ -112,7 +112,7 @@ class ClusterResources:
         }
 
     def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
-        """The CAs, the stack's ID and root's password."""
+        """Register the CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model, self.plan.pki, revoked, self._protected)
         name = resource_names.record(self.model.name, "owner")
@@ -190,7 +190,7 @@ class ClusterResources:
         return context.remember("bootstrap", record, opts, permanent=not corrected)
 
     def _join(self, bootstrap: pulumi.Stash) -> dict[str, remote.Command]:
-        """Join the voters, then the learners; the Commands by instance name."""
+        """Join the voters, then the learners. Return the Commands by instance name."""
         removed = list(self._done)
         voters = {
             voter.name: member.join(self._instances[voter.name], bootstrap, removed)
@@ -212,7 +212,7 @@ class ClusterResources:
         return members
 
     def _roll_out(self) -> dict[str, remote.Command]:
-        """Restart one member at a time, once all have joined; the Commands by instance name.
+        """Restart one member at a time, once all have joined. Return the Commands by instance.
 
         In a new cluster they restart nothing, so they check all members at once.
         """
@@ -328,7 +328,7 @@ class ClusterResources:
 
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
-        """Credentials and configuration of each declared client, by name, once it can log in."""
+        """Return each client's credentials and configuration by name, once it can log in."""
         declared = self.model.settings.clients
         no_password = self._users_exist.apply(lambda _: "")
         credentials = [
@@ -351,12 +351,12 @@ class ClusterResources:
 
     @property
     def user_passwords(self) -> pulumi.Output[dict[str, str]]:
-        """The passwords of declared users and clients, by name."""
+        """Return the passwords of declared users and clients, by name."""
         return pulumi.Output.secret(pulumi.Output.all(**self.passwords))
 
     @property
     def monitored(self) -> pulumi.Output[MonitoredCluster]:
-        """What a monitor needs to know of the cluster; secret, since it includes a key."""
+        """Return what a monitor needs to know. The value is secret, because it includes a key."""
         identity = self.monitoring_client
         return pulumi.Output.secret(
             pulumi.Output.all(self.ca_cert, identity.certificate, identity.key).apply(
@@ -366,5 +366,5 @@ class ClusterResources:
 
     @property
     def monitoring(self) -> pulumi.Output[dict[str, Any]]:
-        """Values and ready-made files for a monitoring system of one's own."""
+        """Return values and ready-made files for the user's own monitoring system."""
         return self.monitored.apply(bundle.output)

@@ -1,4 +1,4 @@
-"""What the resources of one cluster share."""
+"""The resources of one cluster share this context."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -19,12 +19,12 @@ class ClusterContext:
     plan: ClusterPlan
     pki: Pki
     owner_record: pulumi.Stash
-    """Holds `owner`. Every node depends on it, so it is deleted only with the whole cluster."""
+    """This Stash holds `owner`. All nodes depend on it, so it is deleted only with the cluster."""
     root: RootCredentials
     now: pulumi.Output[int]
-    """See `clock.read`."""
+    """`clock.read` provides this time, in seconds since 1970."""
     is_retained: bool
-    """Whether the cluster was given `retain_on_delete`."""
+    """The cluster has the option `retain_on_delete`."""
 
     @property
     def cluster(self) -> Cluster:
@@ -33,7 +33,7 @@ class ClusterContext:
 
     @property
     def owner(self) -> pulumi.Output[str]:
-        """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""
+        """Return the ID of the stack that created the cluster. Nodes refuse any other stack."""
         return self.owner_record.output
 
     def remember(

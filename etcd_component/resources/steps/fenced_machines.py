@@ -1,4 +1,4 @@
-"""The record of the machines that missed a restore, in the state and on the nodes."""
+"""This module records the machines that missed a restore, in the state and on the nodes."""
 
 from dataclasses import astuple
 
@@ -26,7 +26,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
-    """The options of `guard` that make a node's fence connect to those machines."""
+    """Return the options of `guard` that make a node's fence connect to those machines."""
     machines = context.plan.fencing.left_behind
     peers = ",".join(f"{each.name}={each.peer_url}" for each in machines if each.peer_url)
     return [("--left-behind", peers)] if peers else []

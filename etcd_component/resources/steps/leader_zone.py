@@ -1,4 +1,4 @@
-"""The leader's zone: each node learns its voters, and an update ends with the leader there.
+"""Each node learns the voters of the leader's zone, and an update ends with the leader there.
 
 That last handover is no Command. A Command would not run again after an election, which changes
 none of its inputs, and it would fail the update if its machine were down.
@@ -25,7 +25,7 @@ from etcd_component.state import results
 from etcd_component.status.collect import nodes
 
 _SECONDS = 90
-"""More than the time limit of `place-leader`."""
+"""This timeout exceeds the time limit of `place-leader`."""
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
@@ -58,7 +58,7 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
 def with_leader_placed(
     context: ClusterContext, steps: Sequence[pulumi.Resource]
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
-    """The `steps`, known once the leadership was handed to its zone after their success.
+    """Return `steps` as an output that resolves after them and the handover to the leader's zone.
 
     Pulumi deletes later, so a member that leaves is no longer the leader by then.
     """
@@ -105,7 +105,11 @@ async def _place_and_report(
 
 
 def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:
-    """The new leader; empty if one of the `voters` leads already. Raises InspectionError."""
+    """Hand the leadership over.
+
+    Return the new leader, or an empty text if one of the `voters` leads already. Raises
+    InspectionError.
+    """
     options = [word for name in voters for word in ("--voter", name)]
     faults = []
     for voter in (each for each in cluster.voters if each.name in voters):

@@ -34,23 +34,23 @@ _ORGANISATION = "etcd"
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """A certificate and its key, PEM, and the resource that issues the certificate."""
+    """An identity has a certificate and its key in PEM, and the resource that issues it."""
 
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]
     resource: tls.LocallySignedCert
     serial: pulumi.Output[str]
-    """The certificate's serial number, lower-case hex without leading zeros."""
+    """The serial number is in lower-case hex, without leading zeros."""
 
 
 @dataclass(frozen=True, slots=True)
 class Revoked:
-    """A revoked certificate."""
+    """This value identifies a revoked certificate."""
 
     label: str
-    """`CLIENT:GENERATION`; empty for one that was revoked by its serial number."""
+    """It is `CLIENT:GENERATION`, or empty if the certificate was revoked by serial number."""
     serial: str
-    """As in `Identity`."""
+    """The serial number has the same format as in `Identity`."""
 
     def __str__(self) -> str:
         return f"{self.label}={self.serial}" if self.label else self.serial
@@ -60,20 +60,20 @@ class Revoked:
 class _Authority:
     certificate: pulumi.Output[str]
     key: pulumi.Output[str] | None
-    """None for an external CA that is configured without its key: it cannot sign."""
+    """The key is None for an external CA that is configured without it, and so cannot sign."""
 
 
 class Pki(pulumi.ComponentResource):
-    """The CAs of a cluster, generated once or external, and the certificates they issue."""
+    """This component holds a cluster's CAs, generated once or external, and issues certificates."""
 
     bundle: pulumi.Output[str]
-    """PEM certificates of all trusted CAs."""
+    """This PEM text contains the certificates of all trusted CAs."""
     token_key: tls.PrivateKey | None = None
-    """Signs and verifies auth tokens on all members; None unless `etcd_auth_token` is `jwt`."""
+    """All members sign and verify tokens with it. It is None unless `etcd_auth_token` is `jwt`."""
     revoked: pulumi.Output[list[str]]
-    """All revocations, as a preview and the result of a node name them."""
+    """A preview and the result of a node list the revocations under these names."""
     crl: pulumi.Output[str]
-    """The same as a certificate revocation list: DER, in base64."""
+    """This certificate revocation list has all revocations, as DER in base64."""
 
     def __init__(
         self,
@@ -121,7 +121,7 @@ class Pki(pulumi.ComponentResource):
 
     @property
     def secret(self) -> pulumi.Output[str]:
-        """The key of the CA that issues certificates, from which other secrets can be derived."""
+        """Return the key of the signing CA, from which other secrets can be derived."""
         assert self._signer.key is not None
         return pulumi.Output.secret(self._signer.key)
 
@@ -222,7 +222,7 @@ class Pki(pulumi.ComponentResource):
 def listener(
     plan: DeclaredMonitor, name: str, parent: pulumi.Resource
 ) -> Sequence[pulumi.Output[str]]:
-    """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
+    """Generate the monitor's own CA. Return it, the server's certificate and its key in PEM."""
     child = pulumi.ResourceOptions(parent=parent)
     authority = _key(f"{name}-ca", child)
     ca = tls.SelfSignedCert(

@@ -1,4 +1,4 @@
-"""A restore of the whole cluster: the agent's steps in their order, once for each number.
+"""These steps restore the whole cluster, once for each number of `etcd_restore`.
 
 One member, the seed, restores the backup while the cluster serves. Then the others stop, the seed
 switches to the restored data, and the others join it as new members.
@@ -57,7 +57,8 @@ def register(
     prepared = _prepare(first, restore, passwords, after)
     ready = [prepared, *_back_up(first, others, restore, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
-    # In a repeated attempt the others have stopped long ago, and preparing deletes the readings.
+    # Wait for `ready` too, because preparing deletes the seed's readings. In a repeated attempt the
+    # others have already stopped, so `stopped` alone would pass the readings too early.
     passed = restore_readings.passed_on(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )

@@ -1,4 +1,4 @@
-"""Passing Patroni's current keys from the stopped members to the seed of a restore.
+"""This module passes Patroni's current keys from the stopped members to the seed of a restore.
 
 The seed may have fallen behind, or be a new machine. The keys may hold passwords, so the program
 passes them over SSH itself: the input and the output of a Command would be in the state.
@@ -26,7 +26,7 @@ _SECONDS = 120
 def passed_on(
     context: ClusterContext, seed: Instance, number: int, after: Sequence[pulumi.Resource]
 ) -> pulumi.Output[None]:
-    """Known once the steps `after` are done, and the seed has what the others could read.
+    """Pass the keys to the seed after the steps in `after`. The output resolves when that is done.
 
     A failure is only a warning: the cluster is down by then, and the seed leaves out what it
     cannot confirm.

@@ -1,4 +1,4 @@
-"""Root's password: generated or configured, and remembered by generation.
+"""These resources keep root's password, generated or configured, for each generation.
 
 To change it, a run needs the password before: it logs in with that one.
 """
@@ -17,14 +17,17 @@ from etcd_component.resources.steps.commands import persisted_value
 
 @dataclass(frozen=True, slots=True)
 class RootCredentials:
-    """How to log in to etcd as root."""
+    """The agent logs in to etcd as root with these credentials."""
 
     password: pulumi.Output[str]
     logins: pulumi.Output[str]
-    """Standard input of the agent's commands: a line as in `login_line`. While the password
-    changes, a second line has the one before, which is valid until the cluster has the new one."""
+    """The agent's commands read this `login_line` from standard input.
+
+    While the password changes, a second line has the previous one, which is valid until the cluster
+    has the new one.
+    """
     stash: pulumi.Resource
-    """Remembers the password."""
+    """This Stash keeps the password."""
 
 
 def root_credentials(
@@ -77,11 +80,11 @@ def root_credentials(
 def _record(
     password: pulumi.Input[str], begun: pulumi.Input[str] = ""
 ) -> dict[str, pulumi.Input[str]]:
-    """What is remembered of a generation. `begun` is the stack's ID for the cluster's first."""
+    """Return the record of a generation. For a cluster's first one, `begun` is the stack's ID."""
     begun = ordering.awaited(pulumi.Output.from_input(begun))
     return {"password": pulumi.Output.secret(password), "begun": begun}
 
 
 def login_line(name: str, password: str) -> str:
-    """A login as the agent reads it: one line of JSON, in ASCII."""
+    """Return a login as the agent reads it: one line of JSON, in ASCII."""
     return json.dumps({"name": name, "password": password}) + "\n"

@@ -1,1 +1,1 @@
-"""Reads what the stack declares, and queries its members and nodes."""
+"""This package reads what the stack declares, and queries its members and nodes."""

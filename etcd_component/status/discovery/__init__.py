@@ -1,1 +1,1 @@
-"""Examines machines without a state, for an inspection, an adoption or a migration."""
+"""This package examines machines without a state, for an inspection, an adoption or a migration."""

@@ -1,1 +1,1 @@
-"""Declares the types of findings, and finds them. `finders` lists the functions. Pure."""
+"""This pure package declares the types of findings, and finds them. `finders` has the list."""

@@ -1,4 +1,4 @@
-"""The last backups of a cluster, as its nodes remember them, and findings about old ones."""
+"""This module finds the newest backups that the nodes remember, and reports outdated ones."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -31,7 +31,7 @@ _BACKUP = Command("etcd-cluster backup")
 
 
 def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFacts, ...]:
-    """For each target, sorted by name, the newest that any node knows."""
+    """Return the newest backup that any node knows for each target, sorted by target."""
     by_target: dict[str, list[BackupFacts]] = {}
     for facts in nodes:
         for backup in facts.backups if isinstance(facts, Facts) else ():
@@ -40,14 +40,14 @@ def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFact
 
 
 def unseen_voters(rows: Iterable[Row]) -> list[str]:
-    """The voters whose nodes have not reported their backups, and may have taken newer ones."""
+    """Return the voters whose nodes have not reported their backups, and may have newer ones."""
     voters = (row for row in rows if row.declared and not row.declared.learner)
     return [row.name for row in voters if not (row.facts and row.facts.backups)]
 
 
 def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
     def latest(dates: list[int]) -> int:
-        """A date in the future must not hide the true ones. It has a finding of its own."""
+        """Prefer the latest date that is not in the future. Future dates have their own finding."""
         return max((date for date in dates if date and not is_ahead(date, now)), default=max(dates))
 
     taken = latest([backup.taken for backup in backups])
@@ -113,7 +113,7 @@ def target_findings(
 
 
 def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
-    """It has no words if there is an error, because the problem quotes that."""
+    """Return the remedy for a target. It has no words if the problem already quotes an error."""
     if backup.error:
         words = f"correct this error of target {backup.target}: {backup.error.removesuffix('.')}"
         return Remedy("", fix=Manual(Action.OTHER, words))

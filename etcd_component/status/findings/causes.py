@@ -1,4 +1,4 @@
-"""Turns the causes that the nodes' readings show into findings."""
+"""This module turns the causes that the nodes' readings show into findings."""
 
 from collections.abc import Iterator
 from dataclasses import replace

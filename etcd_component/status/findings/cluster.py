@@ -1,4 +1,4 @@
-"""Finds problems of a cluster as a whole: authentication, alarms, users and roles."""
+"""This module finds problems of a cluster as a whole: authentication, alarms, users and roles."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -120,7 +120,7 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
-    """A defragmentation alone ends NOSPACE only if what is in use leaves enough room."""
+    """Return the remedy for NOSPACE. A defragmentation suffices only if it frees enough space."""
     full = [
         row
         for row in rows

@@ -1,4 +1,4 @@
-"""The timers of `etcd_defrag`: what they did last, and findings about them."""
+"""This module reports what the timers of `etcd_defrag` did last, and their problems."""
 
 from collections.abc import Iterable, Iterator
 
@@ -25,11 +25,11 @@ DEFRAG_FAILED = FindingType(
 )
 
 _PATIENCE = 15
-"""Runs, a minute apart, that an update or a backup may postpone."""
+"""An update or a backup may postpone this many runs, which are a minute apart."""
 
 
 def newest(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
-    """The member that was defragmented last, or any with the timer; None if none has it."""
+    """Return the member that was defragmented last, else any with the timer, else None."""
     timers = [(row.name, timer) for row in rows if row.facts for timer in row.facts.defrag]
     return max(timers, key=lambda timer: timer[1].finished, default=None)
 

@@ -1,4 +1,4 @@
-"""Finds disks that are nearly full, and backups that outgrow their disk."""
+"""This module finds disks that are nearly full, and backups that outgrow their disk."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Finds the edit that corrects a version or a quota which the nodes refuse. Pure."""
+"""This pure module finds the edit that corrects a version or a quota which the nodes refuse."""
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.shared.members import version
@@ -7,7 +7,7 @@ from etcd_component.status.results import Row
 
 
 def correction(rows: tuple[Row, ...]) -> Remedy | None:
-    """The edit that the nodes would accept, if the members show that they refuse the last one.
+    """Return the edit that the nodes would accept, if the members show that they refuse the last.
 
     The state has the version and the quota of the last update, even if it has applied neither.
     """

@@ -1,4 +1,4 @@
-"""Finds nodes whose report is incomplete."""
+"""This module finds nodes whose report is incomplete."""
 
 from collections.abc import Iterator
 

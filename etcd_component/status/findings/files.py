@@ -1,4 +1,4 @@
-"""Finds files and helper units on a node that differ from what the stack has installed."""
+"""This module finds a node's files and helper units that differ from the stack's."""
 
 import difflib
 import hashlib
@@ -161,7 +161,7 @@ def _sha256(text: str) -> str:
 
 
 def _diff(desired: str, actual: str) -> tuple[str, ...]:
-    """Lines that differ, with `-` and `+`; empty when the texts are the same."""
+    """Return the lines that differ, with `-` and `+`; empty if the texts are the same."""
     if desired == actual:
         return ()
     lines = [

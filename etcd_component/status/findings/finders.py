@@ -1,4 +1,4 @@
-"""Lists all functions that find things. A test fails for one that is missing here."""
+"""This module lists all functions that find things. A test fails for one that is missing here."""
 
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum, auto
@@ -26,15 +26,15 @@ class Stage(Enum):
     """The stage decides when a function runs, and so which filters see its findings."""
 
     HEALTH = auto()
-    """Runs first, for a formed cluster. A new function almost always belongs here."""
+    """This stage runs first, for a formed cluster. A new function almost always belongs here."""
     UNFORMED = auto()
-    """Runs instead of HEALTH and RESTORE while the state has no complete cluster."""
+    """This stage replaces HEALTH and RESTORE while the state has no complete cluster."""
     RESTORE = auto()
-    """Runs after a restore has hidden the findings that it explains."""
+    """This stage runs after a restore has hidden the findings that it explains."""
     UNFINISHED = auto()
-    """Runs after all hiding, because its advice depends on the findings that remain."""
+    """This stage runs after all hiding, because its advice depends on the remaining findings."""
     SPLIT_BRAIN = auto()
-    """Runs last, so that no filter changes its advice."""
+    """This stage runs last, so that no filter changes its advice."""
 
 
 FINDERS: Mapping[Stage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {

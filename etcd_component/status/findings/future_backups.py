@@ -1,4 +1,4 @@
-"""Findings about backups that are dated in the future. Pure.
+"""This pure module finds backups that are dated in the future.
 
 A deletion is advised only if the clocks of both the node and this machine say so.
 """

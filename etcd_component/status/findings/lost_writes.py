@@ -1,4 +1,4 @@
-"""Finds members that hold acknowledged writes which the others lost."""
+"""This module finds members that hold acknowledged writes which the others lost."""
 
 from collections.abc import Iterator
 
@@ -20,7 +20,7 @@ WRITES_ONLY_HERE = FindingType(
 )
 
 _LEADER_CRASH = "need non-empty snapshot"
-"""Raft's panic in a leader without a snapshot, whose follower is ahead of it."""
+"""Raft panics with this text in a leader that has no snapshot, and whose follower is ahead."""
 
 
 def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
@@ -54,14 +54,14 @@ def members_ahead(rows: tuple[Row, ...]) -> dict[str, str]:
 
 
 def crashed_leaders(rows: tuple[Row, ...]) -> set[str]:
-    """The members that crash only because another one is ahead of them."""
+    """Return the members that crash only because another one is ahead of them."""
     if not members_ahead(rows):
         return set()
     return {row.name for row in rows if row.facts and _LEADER_CRASH in row.facts.crash}
 
 
 def _evidence(row: Row, rows: tuple[Row, ...]) -> str:
-    """What its node found by asking the quorum; without one, what the logs of the nodes show."""
+    """Return what the member's node learned from the quorum, or else what the Raft logs show."""
     own = row.facts
     if own is None:
         return ""

@@ -1,4 +1,4 @@
-"""Finds problems of members in what they and their cluster answer."""
+"""This module finds problems of members in what they and their cluster answer."""
 
 import ssl
 from collections.abc import Iterator
@@ -209,7 +209,7 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
 
 
 def _first_der(pem: str) -> bytes:
-    """A kept certificate may be followed by those of intermediate CAs."""
+    """Return the first certificate as DER, because those of intermediate CAs may follow it."""
     return ssl.PEM_cert_to_DER_cert("".join(pem.partition(ssl.PEM_FOOTER)[:2]))
 
 

@@ -1,4 +1,4 @@
-"""Finds disks that are not mounted, and data that a mount hides."""
+"""This module finds disks that are not mounted, and data that a mount hides."""
 
 import shlex
 from collections.abc import Iterator
@@ -35,7 +35,7 @@ def mount_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def mount_first(members: list[str]) -> Remedy:
-    """Refers to the findings about the missing disks of these members."""
+    """Return a remedy that refers to the findings about these members' missing disks."""
     return by_hand(Action.REFER, f"first mount the disk of {join_words(members)}")
 
 

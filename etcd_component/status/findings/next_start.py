@@ -1,4 +1,4 @@
-"""Findings about a member that runs, but could not start again. Pure."""
+"""This pure module finds members that run, but could not start again."""
 
 from collections.abc import Iterator, Sequence
 
@@ -42,7 +42,10 @@ _RESTORE = Remedy(
 def start_findings(
     row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
 ) -> Iterator[Finding]:
-    """`has_drift` is whether other findings ask for a repair of its files already."""
+    """Report what would keep a member from starting again.
+
+    `has_drift` says whether other findings already ask for a repair of its files.
+    """
     obstacles = facts.start_obstacles
     if of_data := [each for each in obstacles if each.is_of_data]:
         remedy = _for_data(row, facts, rows, of_data)

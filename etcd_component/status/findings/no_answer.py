@@ -1,4 +1,4 @@
-"""Findings about a member or a node that does not answer. Pure."""
+"""This pure module reports members and nodes that do not answer."""
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
@@ -21,7 +21,10 @@ _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again
 
 
 def no_answer(row: Row, ssh_error: str) -> Finding:
-    """`ssh_error` is why its node was not inspected; empty if it was, or if nothing tried to."""
+    """Return the finding about a member that does not answer.
+
+    `ssh_error` says why its node was not inspected. It is empty unless an inspection has failed.
+    """
     seen = row.observed
     is_active = row.facts is not None and row.facts.unit == "active"
     problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
@@ -55,7 +58,7 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
 
 
 def not_inspected(row: Row, ssh_error: str) -> Finding:
-    """The finding about a node whose facts are missing."""
+    """Return the finding about a node whose facts are missing."""
     remedy = NO_REMEDY  # The finding that its member does not answer says what to do.
     if row.ssh_failure or _shows_life(row):
         remedy = _mend_login(row, ssh_error)

@@ -1,4 +1,4 @@
-"""Finds problems of an inspected node: its claim and its data, then its files and units."""
+"""This module finds problems of an inspected node: its claim, data, files and units."""
 
 from collections.abc import Iterator
 
@@ -107,7 +107,7 @@ _DELETE_STACK = by_hand(
 def node_findings(
     row: Row, version: str, files: Files, facts: Facts, rows: tuple[Row, ...]
 ) -> Iterator[Finding]:
-    """The findings about an inspected node, which should have this version and these files."""
+    """Report on an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
     is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
     # A repair may have installed its files again since the node was wiped.
@@ -158,7 +158,7 @@ def node_findings(
 
 
 def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> Finding:
-    """The finding about a node that has no files of an instance that is a member."""
+    """Return the finding about a node that has no files of an instance that is a member."""
     if facts.data == "whole":
         message = (
             "its files are missing (was the system reinstalled?), but its data is still in"

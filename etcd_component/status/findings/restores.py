@@ -1,4 +1,4 @@
-"""Finds an unfinished restore, and members that still have the former data."""
+"""This module finds an unfinished restore, and members that still have the former data."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit
@@ -69,7 +69,7 @@ def _unfinished(observation: Observation) -> Finding:
 
 
 def missed_restore(observation: Observation) -> list[str]:
-    """The declared members whose data is from before the last restore."""
+    """Return the declared members whose data is from before the last restore."""
     nodes = {name: facts for name, facts in observation.inspected.items() if facts.cluster_id}
     last = max((facts.restored for facts in nodes.values()), default=0)
     current = {facts.cluster_id for facts in nodes.values() if facts.restored == last}

@@ -1,4 +1,4 @@
-"""Reports a split brain, and lists the steps that keep each of its sides. Pure."""
+"""This pure module reports a split brain, and lists the steps that keep each of its sides."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -41,12 +41,12 @@ def split_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def serves(side: Side, rows: Iterable[Row]) -> bool:
-    """Whether one of its members reads through a quorum."""
+    """Tell whether a member of this side reads through a quorum."""
     return any(row.observed.healthy for row in rows if row.name in side.names)
 
 
 def revision(side: Side, rows: Iterable[Row]) -> int:
-    """The highest one among its members; 0 if none answers."""
+    """Return the highest revision among the members of this side, or 0 if none answers."""
     return max((row.observed.revision for row in rows if row.name in side.names), default=0)
 
 
@@ -57,7 +57,7 @@ def _state(side: Side, rows: tuple[Row, ...]) -> str:
 
 
 def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
-    """What makes one cluster with the data of this side.
+    """Yield the steps that leave one cluster, with the data of this side.
 
     The other sides stop first. After `force-new-cluster`, they would make its members exit.
     """
@@ -90,7 +90,10 @@ def _may_be_gone(row: Row) -> bool:
 
 
 def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
-    """Only a restore removes most of the voters, and a member that serves cannot be its source."""
+    """Return the step for machines that are gone for good.
+
+    Only a restore removes most of the voters, and a member that serves cannot be its source.
+    """
     words = Text(
         "if the machine of {names} is gone for good, set {etcd_lost:true} on its {host}, and skip"
         " the steps for it below",

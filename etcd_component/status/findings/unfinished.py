@@ -1,4 +1,4 @@
-"""Finds half-done operations, and says how to finish or undo them."""
+"""This module finds half-done operations, and says how to finish or undo them."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -38,7 +38,7 @@ UNFINISHED = {
 }
 
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
-"""The operations that concern only some members."""
+"""These operations concern only some members."""
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
 _ADOPT = Remedy(
@@ -82,7 +82,7 @@ def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
 def _update(
     operation: Operation, rows: tuple[Row, ...], situation: Situation, others: tuple[Finding, ...]
 ) -> Finding:
-    """The finding about an operation that `pulumi up` has begun."""
+    """Return the finding about an operation that `pulumi up` has begun."""
     problem = f"the {operation.noun} has not finished"
     changing = [row.name for row in rows if row.is_changing]
     if operation in _OF_MEMBERS and changing:
@@ -114,7 +114,11 @@ def _revert(operation: Operation, situation: Situation) -> Remedy:
 
 
 def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
-    """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
+    """Return the finding about an unfinished destroy.
+
+    If the stack has other clusters, its state looks the same after this one was deleted from the
+    inventory, so the advice covers both cases.
+    """
     type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
     finish = Remedy(
         "to finish it, {removal}", removal=erased_members.removal(shares_stack=cluster.shares_stack)
@@ -155,7 +159,10 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
 
 
 def _is_uninstalled(row: Row) -> bool:
-    """The state may lack the uninstall, or have the files that a later update has installed."""
+    """Tell whether the state or the node shows that the member is uninstalled.
+
+    The state may lack the uninstall, or have the files that a later update has installed.
+    """
     assert row.declared is not None
     return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
 
@@ -199,7 +206,7 @@ def _with_former_tool(name: str) -> Manual:
 def _on_nodes_only(
     operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
 ) -> Iterator[Finding]:
-    """Notes about what the state lacks, such as a step that was killed. They advise nothing."""
+    """Note what only the nodes show, such as a step that was killed, and advise nothing."""
     for row in rows:
         if operation in row.under_way:
             message = f"the {operation.noun} has not finished on its node"

@@ -1,4 +1,4 @@
-"""Finds what keeps a cluster from forming. Its members cannot be queried yet."""
+"""This module finds what keeps a cluster from forming. Its members cannot be queried yet."""
 
 from collections.abc import Iterator
 

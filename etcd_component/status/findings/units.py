@@ -1,4 +1,4 @@
-"""Finds problems of etcd's systemd unit. The remedy depends on the evidence. Pure."""
+"""This pure module finds problems of etcd's systemd unit. The remedy depends on the evidence."""
 
 import re
 from collections.abc import Iterator
@@ -68,11 +68,11 @@ _ON_THE_NODE = {
     "address already in use": "stop the program that uses etcd's port (`ss -ltnp` names it)",
     _LACKS_ADDRESS: "give the machine its address back (`ip address` lists them)",
 }
-"""etcd's errors that no update removes, with their cures."""
+"""No update removes these errors of etcd, so each has its own cure."""
 _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
-"""etcd's errors about a file that a repair writes again. The facts do not show a damaged key."""
+"""These errors of etcd concern files that a repair rewrites. The facts show no damaged key."""
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
-"""etcd's errors for data that differs from that of the others, whichever side has lost writes."""
+"""etcd logs these errors if its data differs from the others', whichever side has lost writes."""
 
 
 def unit_findings(
@@ -107,7 +107,10 @@ def unit_findings(
 
 
 def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
-    """`has_drift` is whether the files or the binary on the node differ from the stack's."""
+    """Return the finding about a unit that is down.
+
+    `has_drift` says whether the files or the binary on the node differ from the stack's.
+    """
     crash = facts.crash
     problem = f"its systemd unit is {facts.unit}" + (f": {crash}" if crash else "")
     if (ending := facts.readings.ending).kind:
@@ -151,7 +154,7 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
 
 
 def _start(row: Row, facts: Facts) -> Command | None:
-    """The step after a cure, if systemd has stopped trying and the member may run."""
+    """Return the step that starts etcd after a cure, if systemd has given up and it may run."""
     if facts.unit in {"inactive", "failed"} and row.may_start:
         return Command(f"systemctl start --no-block {row.unit}", row.name)
     return None

@@ -1,4 +1,4 @@
-"""Findings about members that the state lacks, or has under another number. Pure.
+"""This pure module finds members that the state lacks, or has under another number.
 
 They may be the stack's own: an older state was imported, or a removal had `retain_on_delete`.
 """
@@ -36,7 +36,7 @@ UNKNOWN_MEMBER = FindingType(
 
 
 def successor(observation: Observation, member: DesiredMember) -> str:
-    """The instance that is on the machine of `member`, if the state lacks it; otherwise empty."""
+    """Return the instance on the machine of `member` if the state lacks it; otherwise empty."""
     cluster, name = observation.cluster, ""
     if facts := observation.inspected.get(member.name):
         if member.files and facts.owner == member.files.owner:
@@ -61,7 +61,7 @@ def unrecorded_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def _number(cluster: str, name: str) -> int | None:
-    """None unless the name is that of an instance."""
+    """Return the number in an instance's name, or None for any other name."""
     match = re.fullmatch(rf"{re.escape(cluster)}-([0-9]+)", name)
     return int(match[1]) if match else None
 

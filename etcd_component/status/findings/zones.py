@@ -1,4 +1,4 @@
-"""Finds a leader outside its preferred zone."""
+"""This module finds a leader outside its preferred zone."""
 
 from collections.abc import Iterator
 

@@ -1,1 +1,1 @@
-"""Renders reports as text and JSON, and the summary after an update. Pure."""
+"""This pure package renders reports as text and JSON, and the summary after an update."""

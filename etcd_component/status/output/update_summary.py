@@ -1,4 +1,4 @@
-"""The summary after an update, from the results of its steps. Pure."""
+"""This pure module builds the summary after an update from the results of its steps."""
 
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -9,11 +9,11 @@ from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
 
 _Results = Mapping[str, Result]
-"""The results of one step, by instance."""
+"""Each instance has its result of one step here, under its name."""
 
 
 def done(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> str:
-    """One paragraph about a cluster; empty if no member was changed.
+    """Return one paragraph about a cluster; empty if no member was changed.
 
     `outputs` are those of its Commands after the update, by logical name.
     """
@@ -49,7 +49,7 @@ def _new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
 
 
 def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:
-    """What the pending restore has done, in this update and in interrupted ones."""
+    """Say what the pending restore has done, in this update and in interrupted ones."""
     if not plan.restore:
         return
     wanted = plan.restore.wanted

@@ -1,4 +1,4 @@
-"""Shows which zones may fail, by the voters that are healthy now. Pure."""
+"""This pure module shows which zones may fail, by the voters that are healthy now."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -8,17 +8,17 @@ from etcd_component.status.results import Report
 
 @dataclass(frozen=True, slots=True)
 class ZoneHealth:
-    """A zone that has voters. The fields are keys of `status --json`."""
+    """This value describes a zone that has voters. Its fields are keys of `status --json`."""
 
     zone: str
     voters: int
     healthy_voters: int
     may_fail: bool
-    """Whether the healthy voters outside it are a quorum."""
+    """The healthy voters outside the zone are a quorum."""
 
 
 def health(report: Report) -> list[ZoneHealth]:
-    """The zones of the voters that the cluster lists, by name."""
+    """Return the zones of the voters that the cluster lists, by name."""
     zones = report.cluster.zones
     voters = [row.name for row in report.rows if row.observed.is_voter]
     healthy = [row.name for row in report.rows if row.observed.is_voter and row.observed.healthy]
@@ -35,7 +35,7 @@ def health(report: Report) -> list[ZoneHealth]:
 
 
 def lines(report: Report) -> Iterator[str]:
-    """One for each zone, and one for the voters that have none."""
+    """Yield one line for each zone, and one for the voters without a zone."""
     zones = report.cluster.zones
     voters = [row.name for row in report.rows if row.observed.is_voter]
     for each in health(report):

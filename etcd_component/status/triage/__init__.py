@@ -1,1 +1,1 @@
-"""Hides symptoms, corrects advice for the situation, and chooses what to fix first. Pure."""
+"""This pure package hides symptoms, corrects advice, and chooses what to fix first."""

@@ -1,4 +1,4 @@
-"""Hides the findings that a fault explains, by their types' `hidden_by` and `needs`. Pure."""
+"""This pure module hides the findings that a fault explains, by `hidden_by` and `needs`."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Hides the findings that a restore or a half-done operation explains. Pure."""
+"""This pure module hides the findings that a restore or a half-done operation explains."""
 
 from collections.abc import Iterator
 

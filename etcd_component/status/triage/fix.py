@@ -1,4 +1,4 @@
-"""Chooses the steps that close a report: those for the problem to deal with first. Pure."""
+"""This pure module chooses the problem to fix first, whose steps close the report."""
 
 import shlex
 from collections.abc import Iterable, Sequence
@@ -16,7 +16,7 @@ from etcd_component.status.results import Finding, RemedyKind, Report
 
 
 def steps_of(report: Report) -> tuple[Step, ...]:
-    """What to do now, in order; empty if there is nothing to do."""
+    """Return what to do now, in order; empty if there is nothing to do."""
     problems = [each for each in report.findings if not each.note and each.own_steps]
     if problems:
         steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
@@ -29,7 +29,7 @@ def steps_of(report: Report) -> tuple[Step, ...]:
 
 
 def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
-    """What to do once this side of a split brain is chosen, in order."""
+    """Return what to do once this side of a split brain is chosen, in order."""
     steps = steps_to_keep(side, report)
     return tuple(_runnable(step, report.cluster, report.stack) for step in steps)
 
@@ -70,7 +70,7 @@ def _is_on_node(step: Step) -> bool:
 
 
 def _is_silent(member: str, report: Report) -> bool:
-    """Whether SSH has failed too. During a move, it may have tried the former address."""
+    """Tell whether SSH has failed too. During a move, it may have tried the former address."""
     has_failed = any(
         each.type is NOT_INSPECTED and each.member == member for each in report.findings
     )
@@ -78,7 +78,7 @@ def _is_silent(member: str, report: Report) -> bool:
 
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
-    """The steps for one problem, and for the others that can be fixed along with it."""
+    """Return the steps for one problem, and for the others that can be fixed along with it."""
     if _is_unexplained(first):
         # Without a known cause, the fault may be on any of the members that do not serve.
         return _unique(
@@ -95,7 +95,10 @@ def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
 
 
 def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
-    """An update or a defragmentation fails at a node without a login, or without a ready etcd."""
+    """Return the checks that must precede these steps.
+
+    An update or a defragmentation fails at a node without a login, or without a ready etcd.
+    """
     if UP not in steps and DEFRAG not in steps:
         return []
     edited = {step.instance for step in steps if isinstance(step, Edit)}
@@ -120,13 +123,13 @@ def _shape(finding: Finding) -> tuple[FindingType, list[Action | type]]:
 
 
 def _unique(steps: Iterable[Step]) -> list[Step]:
-    """An edit may have a dictionary as its value, so steps cannot be hashed."""
+    """Drop repeated steps. A set would not do, because an edit may hold a dictionary."""
     listed = list(steps)
     return [step for index, step in enumerate(listed) if step not in listed[:index]]
 
 
 def counters(findings: Iterable[Finding]) -> list[Edit]:
-    """The raised counters that the findings ask for, at most one for each host."""
+    """Return the raised counters that the findings ask for, at most one for each host."""
     edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
     # A rejoin installs all files again, so it replaces a repair.
     raised = {
@@ -139,7 +142,7 @@ def counters(findings: Iterable[Finding]) -> list[Edit]:
 
 
 def _runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
-    """A command for this machine with all that it needs to reach this cluster and no other."""
+    """Give a local command all that it needs to reach this cluster and no other."""
     if not isinstance(step, Command) or step.instance:
         return step
     program, command, *rest = step.line.split(" ")

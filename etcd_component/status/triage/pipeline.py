@@ -1,4 +1,4 @@
-"""Runs the stages of `FINDERS`, and the filters between them. Pure."""
+"""This pure module runs the stages of `FINDERS`, and the filters between them."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace

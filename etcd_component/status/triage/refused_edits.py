@@ -1,4 +1,4 @@
-"""Changes the advice after the nodes have refused an edit, which they would refuse again."""
+"""This module corrects the advice after the nodes have refused an edit, as they would again."""
 
 from dataclasses import replace
 
@@ -24,7 +24,10 @@ def refusal_first(view: ClusterView) -> list[Finding]:
 
 
 def _first_step(observation: Observation) -> Manual | None:
-    """The cause may be gone by now, so the reader decides."""
+    """Return the step before another update.
+
+    The cause may be gone by now, so the reader decides.
+    """
     cluster = observation.cluster
     if Operation.DESTROY in cluster.situation.under_way:
         return None  # Its update takes the destroy back, and repeats nothing.

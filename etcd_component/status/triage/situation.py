@@ -1,4 +1,4 @@
-"""The situation of an observed cluster, and the advice that the table admits in it. Pure."""
+"""This pure module derives a cluster's situation, and keeps the advice that the table admits."""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -28,7 +28,7 @@ _FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_
 
 
 def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
-    """What the state and the nodes show to be under way, and what ails the cluster."""
+    """Return what the state and the nodes show to be under way, and what ails the cluster."""
     recorded = observation.cluster.situation
     troubles = set(_of_quorum(rows, lambda row: row.is_up))
     causes = ClusterView(observation, rows, findings=tuple(diagnosed(rows)))
@@ -61,7 +61,7 @@ def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset
 
 
 def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
-    """The table's ruling on the first step of a remedy."""
+    """Return the table's ruling on the first step of a remedy."""
     asked = table.asked_by(remedy)
     if asked is not Operation.CONTINUE:
         return table.decide(situation, asked) if asked else table.Ruling()
@@ -76,7 +76,10 @@ def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> ta
 
 
 def _comes_back(row: Row, *, has_quorum: bool) -> bool:
-    """A member that was ready and has lost the quorum of the others has a trouble of its own."""
+    """Tell whether a member only waits for others, or for an update to start it.
+
+    A member that was ready and has lost the quorum of the others has a trouble of its own.
+    """
     is_running = row.facts is not None and row.facts.unit == "active"
     if row.is_ailing or (is_running and has_quorum and not row.is_changing):
         return False
@@ -84,7 +87,7 @@ def _comes_back(row: Row, *, has_quorum: bool) -> bool:
 
 
 def _is_stopped(row: Row) -> bool:
-    """Whether its etcd is only stopped, and an unfinished update has yet to start it."""
+    """Tell whether its etcd is only stopped, and an unfinished update has yet to start it."""
     files = row.declared.files if row.declared else None
     is_sound = row.facts is not None and row.facts.stage == "joined" and not row.facts.crash
     return is_sound and files is not None and not files.rolled_out
@@ -150,7 +153,7 @@ def _ruling_for(
 
 
 def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
-    """What replaces a general way of the table, if the nodes have shown more than it knows."""
+    """Return a more specific remedy than the table's, if the nodes show more than it knows."""
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
         return SEE_CAUSE
@@ -164,7 +167,7 @@ def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> 
 
 
 def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
-    """How the voters that are away come back; None if a machine may be off."""
+    """Return the remedy that brings the absent voters back, or None if a machine may be off."""
     down = [row for row in away if row.observed.error and not row.is_waiting] or away
     unseen = (row for row in down if not (row.facts or row.observed.reached or row.ssh_failure))
     if not down or any(row.declared for row in unseen):

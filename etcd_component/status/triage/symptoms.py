@@ -1,4 +1,4 @@
-"""Puts causes before their symptoms, and takes the remedies from those. Pure."""
+"""This pure module puts causes before their symptoms, and takes the remedies from those."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -28,7 +28,7 @@ def causes_first(view: ClusterView) -> Iterator[Finding]:
 
 
 def _silence_last(findings: Iterable[Finding]) -> Iterator[Finding]:
-    """That a member does not answer comes after the findings of its node that say why."""
+    """Put "does not answer" after the findings of the same node that say why."""
     for _, own in groupby(findings, lambda each: each.member):
         yield from sorted(own, key=lambda each: each.type is NO_ANSWER and not each.own_steps)
 

@@ -1,4 +1,4 @@
-"""One instance: its node and its files. `member` joins it and rolls it out."""
+"""An instance registers its node and its files. `member` joins it and rolls it out."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,21 +14,21 @@ from etcd_component.resources.steps.instance.steps import Steps
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """Where the arguments of an instance come from."""
+    """The arguments of an instance come from these resources."""
 
     resources: Sequence[pulumi.Resource] = ()
     address_is_output: bool = False
 
 
 class Instance(pulumi.ComponentResource):
-    """An etcd member on a node. Creating it joins the cluster, deleting it leaves."""
+    """This component is an etcd member. Its creation joins the cluster, and its deletion leaves."""
 
     checked: pulumi.Resource
-    """Done when the node has passed its preflight; until then nothing is changed on it."""
+    """This step ends when the node has passed its preflight. Nothing changes there before that."""
     certified: pulumi.Resource
-    """Done when certificate, key and CA bundle are installed."""
+    """This step ends when certificate, key and CA bundle are installed."""
     installed: Sequence[pulumi.Resource]
-    """Done when the node has all that etcd needs to start."""
+    """These steps end when the node has all that etcd needs to start."""
 
     def __init__(
         self,

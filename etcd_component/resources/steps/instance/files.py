@@ -1,4 +1,4 @@
-"""What is installed on a node: etcd, its certificate and configuration, exporter and timers."""
+"""These steps install etcd, its certificate and configuration, the exporter and the timers."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""An instance as a member: it joins, restarts, leaves, and removes others."""
+"""These steps make a member join, restart, leave, and remove other members."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -54,8 +54,8 @@ def join(
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
     if steps.member.resumes_bootstrap:
-        # A founder that waited may begin with other values. They are not compared: an interrupted
-        # update has recorded the corrected ones, and the agent knows what it began with.
+        # The bootstrap's values may have been corrected while this founder waited, so always pass
+        # them again. After an interrupted update, only the agent knows which ones it began with.
         update = create
     else:
         as_founder = Scripts(create, create, leave)
@@ -127,7 +127,7 @@ def roll_out(
 
 
 def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
-    """The desired state of an instance: `status` compares its node and its member with it.
+    """Register the desired state of an instance, with which `status` compares node and member.
 
     It is registered before anything runs, so it is there after a failed update too. `rollout` is
     the command line of its rollout, recorded without sudo: another person may log in next time. If
@@ -153,7 +153,10 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
 
 
 def _resource_ids(steps: Steps) -> Any:
-    """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
+    """Return the IDs of the machine's resources.
+
+    A saved plan leaves new ones open, because a provider may make them up.
+    """
     ids = steps.model.node.resource_ids
     if pulumi.runtime.is_dry_run() and steps.member.node.changes_resource_ids:
         return pulumi.Output.from_input(pulumi.UNKNOWN)

@@ -1,4 +1,4 @@
-"""The steps of members whose machines have new addresses.
+"""These steps move members whose machines have new addresses.
 
 They stay in the state afterwards, and do nothing on a node whose move is finished.
 """

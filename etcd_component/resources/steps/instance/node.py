@@ -1,4 +1,4 @@
-"""The machine of an instance: its preflight, its claim, its guard and its data directory."""
+"""These steps check, claim and guard an instance's machine, and show what happens to its data."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -161,7 +161,7 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
         machine = ""
     fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
     if steps.plan.adopting and steps.cluster.settings.rm_data:
-        # True before and after: the update that finishes the adoption leaves this name.
+        # The update that finishes the adoption keeps this name, so it must also be true afterwards.
         fate = "deleted with it only after a finished adoption"
     if model.lost:
         fate = resource_names.LOST_DATA

@@ -1,4 +1,4 @@
-"""What all Commands of one instance have in common: name, options and command line."""
+"""This module builds the names, options and command lines of an instance's Commands."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -14,7 +14,7 @@ from etcd_component.resources.steps.commands import Machine
 from etcd_component.resources.steps.context import ClusterContext
 
 Options = Sequence[str | Sequence[str]]
-"""Flags of the agent, or flags with their values."""
+"""Each item is a flag of the agent, or a flag with its value."""
 
 
 def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
@@ -28,7 +28,7 @@ def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
 
 
 class Steps:
-    """An instance as its Commands see it."""
+    """This class registers the Commands of one instance."""
 
     def __init__(
         self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext
@@ -49,14 +49,14 @@ class Steps:
         self.subject = context.owner.apply(
             lambda owner: ("--cluster", model.cluster, "--name", model.name, "--owner", owner)
         )
-        """The first options of every command: which instance of which stack it is for."""
+        """Every command begins with these options, which name its instance and its stack."""
 
     def name(self, step: Step) -> str:
-        """The logical name of a step."""
+        """Return the logical name of a step."""
         return resource_names.of_step(self.model.name, step)
 
     def after(self, resources: Sequence[pulumi.Resource], **more: Any) -> pulumi.ResourceOptions:
-        """Options of a child that depends on `resources`; `more` are other resource options."""
+        """Return the options of a child that depends on `resources`, with those in `more`."""
         # Resources of a lost or absent machine stay in the state as they are.
         frozen = ["*"] if self.model.lost or self.model.is_absent else None
         return pulumi.ResourceOptions(
@@ -69,7 +69,7 @@ class Steps:
         *options: str | Sequence[str],
         more: pulumi.Output[Options] | None = None,
     ) -> pulumi.Output[str]:
-        """A command line of the agent. `more` are options that other resources yield."""
+        """Return a command line of the agent. `more` are options that other resources yield."""
 
         def line(subject: Sequence[str], last: Options = ()) -> str:
             return self.machine.agent(subcommand, subject, *self.raised, *options, *last)
@@ -101,7 +101,7 @@ class Steps:
 
     @property
     def raised(self) -> Options:
-        """Rejoin, repair and restore, in every command.
+        """Return the counters of rejoin, repair and restore, as options for every command.
 
         Raising one runs all commands again, on a machine that may lack anything.
         """
@@ -111,7 +111,7 @@ class Steps:
 
     @property
     def move(self) -> Options:
-        """The number of its last move, if any.
+        """Return the number of the member's last move as an option, if it has ever moved.
 
         With it, a step also runs for the return to an address that the state still has for it.
         """
@@ -120,7 +120,7 @@ class Steps:
 
     @property
     def generation(self) -> str:
-        """Suffix of uploaded files, which are uploaded again for a rejoin, a repair or a restore.
+        """Return the suffix that makes a rejoin, a repair or a restore upload the files again.
 
         A machine that rejoins has an empty disk, and the others may lack anything.
         """

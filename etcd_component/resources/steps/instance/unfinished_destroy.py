@@ -1,4 +1,4 @@
-"""The steps of an update that takes back an unfinished destroy.
+"""These steps take back an unfinished destroy.
 
 A destroy deletes the Commands that make a member leave and that guard its node long before it
 uninstalls anything. If it fails in between, the members serve on, but deleting the resource of a
@@ -23,7 +23,7 @@ from etcd_component.resources.steps.instance.steps import Steps
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
-    """Have a member's node refuse its uninstall again; what the node's resource must wait for.
+    """Have a node refuse its uninstall again. Return what the node's resource must wait for.
 
     The guard itself depends on that resource, so it would come too late for a replacement. The step
     stays in the state afterwards, and runs again only after another unfinished destroy.
