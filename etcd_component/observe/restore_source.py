@@ -174,7 +174,7 @@ def _latest(
     ]
     is_formed = previous.is_formed
     stack = stack_id(cluster, owner)
-    return str(latest_backup.choose(candidates, gaps, stack, is_formed=is_formed))
+    return str(latest_backup.choose(candidates, gaps, stack, time.time(), is_formed=is_formed))
 
 
 def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:

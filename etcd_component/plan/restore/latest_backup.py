@@ -1,6 +1,5 @@
 """Which backup `latest` means. A wrong guess replaces all data, so any doubt is a refusal."""
 
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -26,7 +25,12 @@ class Candidate:
 
 
 def choose(
-    candidates: Sequence[Candidate], unreadable: Sequence[str], stack: str, *, is_formed: bool
+    candidates: Sequence[Candidate],
+    unreadable: Sequence[str],
+    stack: str,
+    now: float,
+    *,
+    is_formed: bool,
 ) -> BackupName:
     """The newest backup of this stack; for a new cluster, that of the only stack there is.
 
@@ -37,26 +41,24 @@ def choose(
     by_stack: dict[str, list[Candidate]] = {}
     unique = {candidate.name: candidate for candidate in reversed(candidates)}
     # A date in the future says nothing about when a backup was taken, so those come last.
-    for name in sorted(unique, key=lambda name: (not _is_ahead(name), name), reverse=True):
+    for name in sorted(
+        unique, key=lambda name: (not is_ahead(name.taken, now), name), reverse=True
+    ):
         by_stack.setdefault(name.stack, []).append(unique[name])
     history = by_stack.get(stack) or next(iter(by_stack.values()))
     others = [each for each in unique.values() if each.name.stack != history[0].name.stack]
     reason = (
         _incomplete(unreadable)
-        or _doubtful_backup(history, others)
-        or _doubtful_stack(history, others, stack, is_formed=is_formed)
+        or _doubtful_backup(history, others, now)
+        or _doubtful_stack(history, others, stack, now, is_formed=is_formed)
     )
     if not reason:
         return history[0].name
-    listed = (_described(each, stack) for own in by_stack.values() for each in _shortlist(own))
+    listed = (_described(each, stack, now) for own in by_stack.values() for each in _shortlist(own))
     raise InvalidValue(
         Text("`latest` is ambiguous: {reason}", reason=reason),
         f"set `from` to one of these: {', '.join(listed)}",
     )
-
-
-def _is_ahead(name: BackupName) -> bool:
-    return is_ahead(name.taken, time.time())
 
 
 def _incomplete(unreadable: Sequence[str]) -> str:
@@ -66,9 +68,12 @@ def _incomplete(unreadable: Sequence[str]) -> str:
     )
 
 
-def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate]) -> str:
+def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate], now: float) -> str:
     newest = history[0]
-    if any(_is_ahead(each.name) and each.name.revision > newest.name.revision for each in history):
+    if any(
+        is_ahead(each.name.taken, now) and each.name.revision > newest.name.revision
+        for each in history
+    ):
         return "a backup that is dated in the future has a higher revision than the newest"
     if newest.is_empty and not all(each.is_empty for each in (*history, *others)):
         return "the newest backup has no keys"
@@ -81,14 +86,19 @@ def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate]) 
 
 
 def _doubtful_stack(
-    history: Sequence[Candidate], others: Sequence[Candidate], stack: str, *, is_formed: bool
+    history: Sequence[Candidate],
+    others: Sequence[Candidate],
+    stack: str,
+    now: float,
+    *,
+    is_formed: bool,
 ) -> str:
     newest, oldest = history[0].name, min(each.name for each in history)
     if newest.stack != stack:
         if others:
             return "there are backups of several stacks, and none of this one"
         return "all backups are of another stack or an earlier cluster" if is_formed else ""
-    is_young = time.time() - oldest.taken < _YOUNG and newest.revision < _RESTORED
+    is_young = now - oldest.taken < _YOUNG and newest.revision < _RESTORED
     if is_young and any(each.name < oldest and not each.is_empty for each in others):
         return "this cluster's backups began less than a day ago, beside those of an earlier one"
     return ""
@@ -100,9 +110,9 @@ def _shortlist(history: Sequence[Candidate]) -> list[Candidate]:
     return list(dict.fromkeys([*history[:_LISTED], highest]))
 
 
-def _described(candidate: Candidate, stack: str) -> str:
+def _described(candidate: Candidate, stack: str, now: float) -> str:
     name = candidate.name
     owner = "this stack" if name.stack == stack else "another stack"
-    age = how_old(time.time() - name.taken)
+    age = how_old(now - name.taken)
     empty = ", empty" if candidate.is_empty else ""
     return f"{name} ({owner}, {age}{empty}, found by {candidate.found_by})"
