@@ -1,26 +1,29 @@
-"""An extension of Sphinx: the sidebar follows the indexes, so the pages stay plain Markdown."""
+"""An extension of Sphinx: the sidebar follows the index, so the pages stay plain Markdown."""
 
 import shutil
 
 from sphinx.application import Sphinx
 
-from etcd_component.manual import former_pages, pages
+from etcd_component.manual import former_pages, index, pages
 from etcd_component.manual.pages import Page
 
 
-def _children(path: str) -> list[Page]:
-    (readme, index, *others), parts = pages.general(), pages.parts()
-    if path == readme.path:
-        return [index, *(part[0] for part in parts), *others]
-    return next((part[1:] for part in parts if part[0].path == path), [])
+def _menu(caption: str, listed: list[Page]) -> str:
+    options = f":hidden:\n:caption: {caption}" if caption else ":hidden:"
+    entries = "".join(f"/{page.path}\n" for page in listed)
+    return f"\n```{{toctree}}\n{options}\n\n{entries}```\n"
 
 
 def _place_page(_app: Sphinx, name: str, source: list[str]) -> None:
-    if f"{name}.md" in former_pages.moved():
+    page = Page(f"{name}.md")
+    readme, contents, *others = pages.general()
+    if page.path in former_pages.moved():
         source[0] = "---\norphan: true\nnosearch: true\n---\n" + source[0]
-    elif children := _children(f"{name}.md"):
-        entries = "".join(f"/{page.path}\n" for page in children)
-        source[0] += f"\n```{{toctree}}\n:hidden:\n\n{entries}```\n"
+    elif not page.is_searched:
+        source[0] = "---\nnosearch: true\n---\n" + source[0]
+    elif page == readme:
+        parts = "".join(_menu(part.title, part.pages) for part in index.parts())
+        source[0] += _menu("", [contents]) + parts + _menu("General", others)
 
 
 def _add_start_page(app: Sphinx, error: Exception | None) -> None:

@@ -10,7 +10,7 @@ var Scorer = {
     const wanted = stems(new URLSearchParams(location.search).get("q") ?? "");
     const named = stems(`${page} ${title}`);
     const total = score + 10 * wanted.filter((word) => named.includes(word)).length + (anchor ? 10 : 0);
-    return /CHANGELOG|contributing/i.test(page) ? total / 3 : total;
+    return /reference|README|SECURITY/.test(page) ? total / 2 : total;
   },
 };
 

@@ -1,4 +1,4 @@
-"""Where the links lead that releases have printed, or written into the files of users."""
+"""Where the links and topics lead that releases have printed, or written into users' files."""
 
 from typing import Final
 
@@ -45,6 +45,8 @@ LINKS: Final = {
     "operations/versions.md": "docs/operations/versions.md",
     "other-languages.md": "docs/programs/own-program.md#use-the-component-from-other-languages",
     "own-program.md": "docs/programs/own-program.md",
+    "programs/other-languages.md":
+        "docs/programs/own-program.md#use-the-component-from-other-languages",
     "status.md": "docs/reference/status.md",
     "upgrading.md": "docs/reference/upgrading.md",
     "zones.md": "docs/plan/sizing.md#zones",
@@ -57,6 +59,29 @@ LINKS: Final = {
 schemas have no rows, because they never move.
 """
 # fmt: on
+
+TOPICS: Final = {
+    "automation-api": "docs/programs/own-program.md#run-clusters-with-the-automation-api",
+    "check-health": "docs/operations/change-a-setting.md#health-check-and-drift",
+    "dashboards": "docs/monitoring/set-up-monitoring.md#dashboards",
+    "dependent-units": "docs/plan/nodes.md#units-that-depend-on-etcds",
+    "drill": "docs/emergencies/restore.md#a-drill-practise-the-loss-of-all-machines",
+    "empty-project": "docs/start/new-project.md#an-empty-project",
+    "glossary": "docs/start/limits.md#glossary",
+    "kubernetes": "docs/clients/certificate-logins.md#kubernetes",
+    "lab": "docs/start/new-project.md#the-lab",
+    "logs": "docs/monitoring/set-up-monitoring.md#logs",
+    "machines": "docs/programs/clouds.md#machines-from-the-same-program",
+    "network": "docs/emergencies/troubleshooting.md#the-network-between-nodes",
+    "new-addresses": "docs/operations/members.md#new-addresses",
+    "notifications": "docs/monitoring/set-up-monitoring.md#alerts-by-mail-and-chat",
+    "restart": "docs/operations/reboot.md",
+    "teams": "docs/plan/state.md#teams-and-pipelines",
+    "turns": "docs/reference/half-done.md#one-member-at-a-time",
+    "users-and-roles": "docs/clients/access.md#users-roles-and-passwords",
+    "values": "docs/reference/inventory.md#values-and-files",
+}
+"""The other topics of released versions of `etcd-cluster help`. They need no file."""
 
 
 def moved() -> list[str]:

@@ -1,4 +1,4 @@
-"""The pages of the manual, their sections and their order."""
+"""The pages of the manual and their sections."""
 
 import functools
 import posixpath
@@ -24,7 +24,9 @@ GENERAL: Final = {
 }
 """The topics of the pages that belong to no part."""
 
-_OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "emergencies"}
+_NOT_SEARCHED: Final = (INDEX, "CHANGELOG.md", "CONTRIBUTING.md")
+
+_OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "monitoring"}
 """The alert rules of users link to this path."""
 
 _ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "stacks/*.txt")
@@ -53,19 +55,19 @@ class Page:
     path: str
 
     @property
-    def is_index(self) -> bool:
-        """Whether it introduces its folder."""
-        return PurePosixPath(self.path).name == "README.md"
+    def part(self) -> str:
+        """The name of its folder, which is also the anchor of its section in the index."""
+        return _OUTSIDE_ITS_FOLDER.get(self.path, PurePosixPath(self.path).parent.name)
 
     @property
-    def part(self) -> str:
-        """The name of the folder whose index lists it."""
-        return _OUTSIDE_ITS_FOLDER.get(self.path, PurePosixPath(self.path).parent.name)
+    def is_searched(self) -> bool:
+        """Whether it can answer an operator's question."""
+        return self.part != "contributing" and self.path not in _NOT_SEARCHED
 
     @property
     def topic(self) -> str:
         """Its name for `etcd-cluster help`."""
-        return GENERAL.get(self.path, self.part if self.is_index else PurePosixPath(self.path).stem)
+        return GENERAL.get(self.path, PurePosixPath(self.path).stem)
 
     @property
     def title(self) -> str:
@@ -139,22 +141,3 @@ def attachments() -> list[str]:
 def general() -> list[Page]:
     """The pages that belong to no part, the README first."""
     return [page for page in by_path().values() if page.path in GENERAL]
-
-
-def _in_order_of(index: Page, pages: list[Page]) -> list[Page]:
-    """Sort pages as an index links to them. Its tables count before its sentences."""
-    lines = sorted(index.text.splitlines(), key=lambda line: not line.startswith("|"))
-    links = map(index.resolve, re.findall(r"\]\(([^)#]+)", "\n".join(lines)))
-    order = [index.path, *links, *(page.path for page in pages)]
-    return sorted(pages, key=lambda page: order.index(page.path))
-
-
-def parts() -> list[list[Page]]:
-    """The pages of each part, its index first, all in the order of the indexes."""
-    folders: dict[str, list[Page]] = {}
-    for page in sorted(by_path().values(), key=lambda page: not page.is_index):
-        if page.path not in GENERAL:
-            folders.setdefault(page.part, []).append(page)
-    main = by_path().get(INDEX, general()[0])
-    indexes = _in_order_of(main, [pages[0] for pages in folders.values()])
-    return [_in_order_of(index, folders[index.part]) for index in indexes]

@@ -1,34 +1,27 @@
 """Finds the sections of the manual that are about some words."""
 
-import functools
+import itertools
+import math
 import re
+from collections import Counter
+from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import pages
-from etcd_component.manual.pages import Page, Section
+from etcd_component.manual import pages, words
+from etcd_component.manual.entries import Entry, Passage
+from etcd_component.manual.pages import Page
 from etcd_component.manual.topics import Place
 
-_FILLERS: Final = re.compile(
-    r"a|an|and|are|by|can|do|does|for|how|i|in|is|it|my|of|on|s|the|to|what|why|with"
-    r"|from|get|has|have|our|we"
-)
-_SYNONYMS: Final = {
-    word: usual
-    for usual, others in {
-        "machine": "node nodes host hosts server servers vm vms",
-        "dead": "died dies crashed broken failed",
-        "mail": "email emails",
-        "lost": "forgot forgotten",
-        "backup": "snapshot snapshots",
-        "restore": "recover recovery",
-        "certificate": "cert certs",
-        "postgresql": "postgres",
-        "kubernetes": "k8s",
-    }.items()
-    for word in others.split()
-}
-"""Words that count as one, because a reader does not know which of them the manual uses."""
+_SYNONYM: Final = 0.7
+"""What a synonym counts, if the word itself counts 1."""
+_LEAST_SHARE: Final = 0.4
+"""A section with less of the question is no answer."""
+_REFERENCE: Final = 0.65
+"""What a page counts that describes no task."""
+_ALERTS: Final = 0.8
+"""Likewise for the runbooks, which mostly link to a task."""
+_HITS_OF_A_PAGE: Final = 2
 
 
 @dataclass(frozen=True)
@@ -40,70 +33,85 @@ class Hit:
     passage: str
 
 
-def _stems(text: str) -> list[str]:
-    return list(
-        filter(None, map(_stem, re.findall(r"\w+", text.lower().replace("e-mail", "mail"))))
+class _Question:
+    """What the reader has typed. A term weighs more the fewer sections have it."""
+
+    def __init__(self, typed: str, entries: list[Entry]) -> None:
+        self.words, terms = words.words(typed), words.terms(typed)
+        self.pairs = set(itertools.pairwise(terms))
+        rarity = {}
+        for term in terms:
+            having = sum(_match(term, entry.counts) for entry in entries)
+            # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
+            rarity[term] = math.log(1 + len(entries) / having) if having else 2
+        self.weights = {term: each / sum(rarity.values()) for term, each in rarity.items()}
+        self.related = {*terms}.union(*map(words.synonyms, terms))
+
+    def share(self, terms: Collection[str]) -> float:
+        """How much of the question these terms cover, from 0 to 1."""
+        return sum(weight * _match(term, terms) for term, weight in self.weights.items())
+
+    def fit(self, passage: Passage) -> float:
+        """Like `share`, and up to half more for terms in the same order."""
+        in_order = len(self.pairs.intersection(itertools.pairwise(passage.terms)))
+        return self.share(passage.terms) + in_order / (2 * len(self.pairs) or 1)
+
+    def is_quoted_in(self, passage: Passage) -> bool:
+        """Whether the passage has the exact phrase."""
+        text = f" {' '.join(words.words(passage.text))} "
+        return len(self.words) > 1 and f" {' '.join(self.words)} " in text
+
+    def focus(self, name: Passage) -> float:
+        """How much of a heading is in the question, from 0 to 1."""
+        return sum(term in self.related for term in name.terms) / (len(name.terms) or 1)
+
+    def frequency(self, counts: Counter[str]) -> float:
+        """How often a section repeats the terms for its length, from 0 to 1, as in BM25."""
+        half = 1 + counts.total() / 100
+        return sum(
+            weight * counts[term] / (counts[term] + half) for term, weight in self.weights.items()
+        )
+
+
+def _match(term: str, terms: Collection[str]) -> float:
+    return 1 if term in terms else _SYNONYM * any(each in terms for each in words.synonyms(term))
+
+
+def _rank(question: _Question, entry: Entry) -> tuple[bool, float]:
+    """Whether a section has the exact phrase or is named by all terms, and its score."""
+    page, passages = entry.place.page, [*entry.names, *entry.body]
+    about = entry.subject.union(entry.linked_as, *(name.terms for name in entry.names))
+    score = question.share({*entry.counts, *about}) * (
+        max(question.share(name.terms) * (1 + question.focus(name)) for name in entry.names)
+        + question.share(about)
+        + 1.5 * question.share(entry.subject)
+        + 1.5 * max(map(question.fit, passages))
+        + 1.5 * question.frequency(entry.counts)
     )
+    is_quoted = any(map(question.is_quoted_in, passages))
+    if page.part == "reference" or page.path in pages.GENERAL:
+        return is_quoted, score * _REFERENCE
+    is_named = all(_match(term, about) for term in question.weights.keys() - {"etcd"})
+    return is_quoted or is_named, score * (_ALERTS if page.topic == "alerts" else 1)
 
 
-@functools.cache
-def _stem(word: str) -> str:
-    if _FILLERS.fullmatch(word):
-        return ""
-    return re.sub(r"(?<=...)(ing|ed|es|e|(?<!s)s)$", "", _SYNONYMS.get(word, word))
-
-
-def _questions(page: Page) -> str:
-    """The questions for which the index of its part names the page."""
-    if not (index := pages.by_path().get(f"docs/{page.part}/README.md")):
-        return ""
-    rows = re.findall(r"(?m)^\|(.*)\|.*\]\(([^)#]+)", index.text)
-    return " ".join(question for question, link in rows if index.resolve(link) == page.path)
-
-
-def _rank(wanted: list[str], page: Page, section: Section) -> tuple[int, float]:
-    """How many of the words a section has, and how much it is about them."""
-    words = set(wanted)
-    subject, heading = _stems(f"{page.topic} {page.title}"), _stems(section.title)
-    if section.level == 1:
-        subject += _stems(_questions(page))
-    body = _stems(pages.without_links(section.text))
-    score = (
-        4 * len(words & {*heading, *subject}) / len(words)
-        + 2 * len(words & {*heading}) / len(words | {*heading})
-        + 3 * (section.level == 1 and words <= {*subject})
-        + (f" {' '.join(wanted)} " in f" {' '.join(body)} ")
-        + sum(word in words for word in body) / (len(body) / 10 + 10)
+def _hit(question: _Question, entry: Entry) -> Hit:
+    best = max(
+        entry.body, key=lambda each: (question.is_quoted_in(each), question.fit(each)), default=None
     )
-    is_secondary = page.is_index or page.path in pages.GENERAL or page.part == "contributing"
-    if section.level > 1 and words.isdisjoint(body):
-        return 0, 0
-    return len(words & {*body, *subject}), score / 2 if is_secondary else score
+    return Hit(entry.place, entry.title, best.text if best else "")
 
 
-def _hit(wanted: list[str], page: Page, section: Section) -> Hit:
-    body = re.sub(
-        r"\A.*|<!--.*-->|<a id.*?/a>|```.*|\*\*|\|[-| :]+\|", "", pages.without_links(section.text)
-    )
-    passages = [each.strip("| \n") for each in re.split(r"(?<=[.:])\s(?=[A-Z])|\n[\n|-]", body)]
-    best = max(passages, key=lambda each: (len({*wanted} & {*_stems(each)}), bool(each)))
-    if section.level == 1:
-        return Hit(Place(page), page.title, best)
-    return Hit(Place(page, section.anchor), f"{page.title}: {section.title}", best)
-
-
-def search(words: str, limit: int) -> list[Hit]:
-    """The best sections first. Each has more than half of the words."""
-    if not (wanted := _stems(words)):
-        return []
-    ranked = []
-    for page in pages.by_path().values():
-        for section in page.sections:
-            count, score = _rank(wanted, page, section)
-            if (share := count / len({*wanted})) > 1 / 2:
-                ranked.append((share**3 * (1 + score), page, section))
-    ranked.sort(key=lambda each: -each[0])
-    return [_hit(wanted, page, section) for _, page, section in ranked[:limit]]
+def search(typed: str, entries: list[Entry]) -> list[Hit]:
+    """The sections that answer a question, the best first, and only a few of each page."""
+    question = _Question(typed, entries)
+    found = [each for each in entries if question.share(each.counts) >= _LEAST_SHARE]
+    hits, shown = [], Counter[Page]()
+    for entry in sorted(found, key=lambda each: _rank(question, each), reverse=True):
+        shown[entry.place.page] += 1
+        if shown[entry.place.page] <= _HITS_OF_A_PAGE:
+            hits.append(_hit(question, entry))
+    return hits
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:

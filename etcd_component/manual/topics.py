@@ -5,7 +5,7 @@ import re
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-from etcd_component.manual import former_pages, pages
+from etcd_component.manual import former_pages, index, pages
 from etcd_component.manual.pages import Page
 
 
@@ -27,9 +27,18 @@ class Place:
         return self.page.excerpt(self.anchor) if self.anchor else self.page.text
 
 
+def _links() -> dict[str, str]:
+    """By the topic of each part and of each present or former page, its link."""
+    return {
+        **former_pages.TOPICS,
+        **{part.topic: f"{pages.INDEX}#{part.topic}" for part in index.parts()},
+        **{Page(path).topic: path for path in (*former_pages.moved(), *pages.by_path())},
+    }
+
+
 def names() -> list[str]:
-    """The topics of all pages."""
-    return [page.topic for page in pages.by_path().values()]
+    """The topics that need no section."""
+    return list(_links())
 
 
 def of_link(link: str) -> str:
@@ -38,8 +47,8 @@ def of_link(link: str) -> str:
     return Place(Page(path), anchor).topic
 
 
-def _path(name: str) -> str | None:
-    """The path of the present or former page with this topic, path or URL."""
+def _link(name: str) -> str | None:
+    """The link to the part, or the present or former page, with this topic, path or URL."""
     if (path := re.sub(r".*/(?=docs/)", "", name)) in pages.by_path():
         return path
     *folders, file = path.removeprefix("docs/").split("/")
@@ -48,22 +57,15 @@ def _path(name: str) -> str | None:
     topic = pages.anchor_of(file.removesuffix(".md"))
     if topic == "readme" and folders:
         topic = folders[-1]
-    moved = former_pages.moved()
-    known = (each for each in (*pages.by_path(), *moved) if Page(each).topic == topic)
-    return path if path in moved else next(known, None)
+    return path if path in former_pages.moved() else _links().get(topic)
 
 
 def _place(name: str, anchor: str) -> Place | None:
-    if not (path := _path(name)):
+    if not (link := _link(name)):
         return None
-    path, _, anchor = former_pages.today(path, pages.anchor_of(anchor)).partition("#")
+    path, _, section = link.partition("#")
+    path, _, anchor = former_pages.today(path, pages.anchor_of(anchor) or section).partition("#")
     return Place(pages.by_path()[path], anchor)
-
-
-def _only_section(title: str) -> Place | None:
-    anchor = pages.anchor_of(title)
-    places = [Place(page, anchor) for page in pages.by_path().values() if page.excerpt(anchor)]
-    return places[0] if len(places) == 1 else None
 
 
 def _trimmed(typed: str) -> str:
@@ -72,11 +74,11 @@ def _trimmed(typed: str) -> str:
 
 
 def find(typed: str) -> Place | None:
-    """The place for a topic, a path as messages of any release have it, or a unique heading."""
+    """The place for a topic, or for a path as messages of any release have it."""
     typed = _trimmed(typed)
     name, _, anchor = typed.partition("#")
     page, _, section = typed.rpartition("/")
-    return _place(name, anchor) or _place(page, section) or _only_section(typed)
+    return _place(name, anchor) or _place(page, section)
 
 
 def attachment(typed: str) -> str | None:

@@ -6,9 +6,8 @@ import re
 import pytest
 
 from etcd_component.cli.arguments import COMMANDS
-from etcd_component.manual import pages, plain_text, topics
+from etcd_component.manual import index, pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
-from etcd_component.manual.search import search
 from tests.docs.pages import sources
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
@@ -55,18 +54,7 @@ def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
     assert [topic for topic in links if not opens(topic)] == []
 
 
-@pytest.mark.parametrize(
-    ("words", "topic"),
-    [
-        ("no space left", "full-disk"),
-        ("server crashed", "dead-machine"),
-        ("restore backup", "restore"),
-        ("connect patroni", "patroni"),
-        ("update etcd", "versions"),
-        ("email alerts", "notifications"),
-        ("kernel patching", "reboot"),
-        ("database space exceeded", "defrag"),
-    ],
-)
-def test_the_words_of_a_newcomer_find_the_page_first(words, topic):
-    assert [hit.place.page.topic for hit in search(words, 1)] == [topic]
+def test_the_index_lists_each_page_once_in_the_part_of_its_folder():
+    listed = [(part.topic, page.path) for part in index.parts() for page in part.pages]
+    expected = {*pages.by_path().values()} - {*pages.general()}
+    assert sorted(listed) == sorted((page.part, page.path) for page in expected)

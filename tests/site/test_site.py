@@ -9,7 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from etcd_component.manual import former_pages, pages
+from etcd_component.manual import former_pages, index, pages
 from etcd_component.manual.pages import ROOT
 
 PHONE = {"width": 375, "height": 700}
@@ -78,13 +78,13 @@ def test_a_search_for_the_error_of_a_full_database_leads_to_the_cure(tab, site, 
     assert "etcd-cluster defrag" in tab.locator("article").inner_text()
 
 
-def test_the_menu_of_a_phone_has_every_page_in_the_order_of_the_indexes(tab):
+def test_the_menu_of_a_phone_has_every_page_in_the_order_of_the_index(tab):
     tab.set_viewport_size(PHONE)
     tab.goto("/")
     tab.locator(".nav-overlay-icon").click()
     links = tab.locator(".sidebar-tree a")
     listed = links.evaluate_all("links => links.map(link => link.getAttribute('href'))")
-    in_parts = [html(page.path) for part in pages.parts() for page in part]
+    in_parts = [html(page.path) for part in index.parts() for page in part.pages]
     assert listed[1 : len(in_parts) + 1] == in_parts
     assert {"README.html", *listed} == {*map(html, pages.by_path())}
     links.nth(1).click()

@@ -11,7 +11,7 @@ from typing import Final
 
 from etcd_component.cli import arguments
 from etcd_component.cli.terminal import say, verbatim
-from etcd_component.manual import pages, topics
+from etcd_component.manual import entries, index, pages, topics
 from etcd_component.manual.plain_text import fill, render
 from etcd_component.manual.search import definitions, search
 from etcd_component.model.errors import ReportedError
@@ -38,25 +38,26 @@ def run(topic: list[str]) -> None:
     elif path := topics.attachment(typed):
         _display((pages.ROOT / path).read_text("utf-8").removesuffix("\n"))
     elif place := topics.find(typed):
-        _display(_page(place, width))
+        _display(_page(place, typed, width))
     else:
         _display(_results(typed, width))
 
 
 def _contents(width: int) -> str:
     column = max(map(len, topics.names())) + 4
+    groups = {part.title: part.pages for part in index.parts()} | {"General": pages.general()}
     blocks = [_USAGE]
-    for part in (*pages.parts(), pages.general()):
-        lines = []
-        for page in part:
-            name = page.topic if page is part[0] else f"  {page.topic}"
-            lines.append(fill(page.title, width, name.ljust(column), " " * column))
-        blocks.append("\n".join(lines))
+    for title, listed in groups.items():
+        lines = (
+            fill(page.title, width, f"  {page.topic}".ljust(column), " " * column)
+            for page in listed
+        )
+        blocks.append("\n".join([title, *lines]))
     files = "The pages, their pictures, the JSON Schemas (docs/schema) and the examples are in"
     return "\n\n".join([*blocks, fill(f"{files} {pages.ROOT}", width)])
 
 
-def _page(place: topics.Place, width: int) -> str:
+def _page(place: topics.Place, typed: str, width: int) -> str:
     page = place.page
     if not place.text:
         say(fill(f"{page.topic} has no section {place.anchor}; this is the whole page.", width))
@@ -66,15 +67,15 @@ def _page(place: topics.Place, width: int) -> str:
         notes.append("To follow a link [help TOPIC], run `etcd-cluster help TOPIC`.")
     if place.text != page.text:
         notes.append(f"The whole page: `etcd-cluster help {page.topic}`")
-    elif page.topic in arguments.COMMANDS:
-        notes.append(f"The arguments of the command: `etcd-cluster {page.topic} --help`")
+    if typed in arguments.COMMANDS:
+        notes.append(f"The arguments of the command: `etcd-cluster {typed} --help`")
     if "![" in place.text:
         notes.append(f"Pictures are below {pages.ROOT}")
     return "\n".join([text, "", *(fill(note, width) for note in notes)]).rstrip()
 
 
 def _results(typed: str, width: int) -> str:
-    if not (hits := search(typed, _HITS)):
+    if not (hits := search(typed, entries.read())[:_HITS]):
         similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
         advice = (
             f"Did you mean `etcd-cluster help {similar[0]}`?" if similar else "Try other words."
@@ -83,6 +84,10 @@ def _results(typed: str, width: int) -> str:
             f"the manual has nothing about {typed!r}.\n{advice}\n"
             "`etcd-cluster help` lists the topics."
         )
+    anchor = pages.anchor_of(typed)
+    if [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
+        # The reader has typed the heading of the best section.
+        return _page(hits[0].place, typed, width)
     rows = (render(table, page, width) for page, table in definitions(typed))
     sections = (
         f"{fill(hit.title, width)}\n"

@@ -11,9 +11,23 @@ COMMAND = "etcdctl " + "--long-flag " * 10 + "end"
 FILES = {
     "README.md": "# The project\n",
     "private.md": "# Not a page\n",
-    "docs/README.md": "# Index\n\n[Start](start/README.md), [Care](care/README.md)\n",
-    "docs/start/README.md": "# Start\n",
-    "docs/care/README.md": "# Care\n\nNot [this](disks.md).\n\n| [a](space.md) | [b](disks.md) |\n",
+    "CHANGELOG.md": "# Changelog\n\n## Novelties\n\nMy databases are full.\n",
+    "docs/README.md": """\
+# Index
+
+## Start
+
+| How do I begin? | [First](start/first.md) |
+
+## Care
+
+Not [this](care/disks.md).
+
+| How do I tidy up? | [a](care/space.md) |
+| Which drive? | [b](care/disks.md) |
+""",
+    "docs/start/first.md": "# First\n",
+    "docs/contributing/inside.md": "# Inside\n\nMy databases are full.\n",
     "docs/care/disks.md": "# Disks\n\nA full database is no full disk.\n\n## Limits\n",
     "docs/care/space.md": f"""\
 # Space
@@ -58,6 +72,7 @@ def shown(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(pages, "by_path", pages.by_path.__wrapped__)
     monkeypatch.setattr(pages, "attachments", pages.attachments.__wrapped__)
     monkeypatch.setattr(former_pages, "LINKS", FORMER)
+    monkeypatch.setattr(former_pages, "TOPICS", {"merged": "docs/care/space.md#a-full-database"})
     monkeypatch.setenv("COLUMNS", "80")
 
     def run(*words, status=0):
@@ -68,9 +83,14 @@ def shown(tmp_path, monkeypatch, capsys):
     return run
 
 
-def test_topics_are_listed_in_the_order_of_the_indexes(shown):
+def test_topics_are_listed_in_the_order_of_the_index(shown):
     listed = re.findall(r"(?m)^ *([a-z]+)  +[A-Z]", shown())
-    assert listed == ["start", "care", "space", "disks", "readme", "index"]
+    assert listed == ["first", "space", "disks", "readme", "index", "changelog"]
+
+
+@pytest.mark.parametrize("typed", ["care", "docs/care/README.md"])
+def test_a_part_is_its_section_of_the_index(shown, typed):
+    assert shown(typed) == shown("index/care")
 
 
 @pytest.mark.parametrize(
@@ -87,6 +107,9 @@ def test_a_page_by_its_names(shown, typed):
         "space/a-full-database",
         "space#a-full-database",
         "A full database",
+        "merged",
+        "merged/a-full-database",
+        "docs/care/merged.md",
         "docs/quota.md#cure",
         "docs/quota.md#a-full-database",
         "https://git.example.com/etcd/blob/main/docs/quota.md#cure",
@@ -132,7 +155,9 @@ def test_a_mistyped_topic_gets_a_suggestion(shown):
     assert "`etcd-cluster help space`?" in shown("spcae", status=1)
 
 
-@pytest.mark.parametrize("typed", ["docs/../private.md", "private", "#", "/", "(*", "the"])
+@pytest.mark.parametrize(
+    "typed", ["docs/../private.md", "private", "#", "/", "(*", "the", "novelties"]
+)
 def test_what_is_not_in_the_manual_is_not_shown(shown, typed):
     assert "nothing about" in shown(typed, status=1)
 
@@ -154,5 +179,5 @@ def test_only_a_text_that_is_longer_than_the_terminal_goes_to_the_pager(shown, m
     monkeypatch.setenv("LINES", "15")
     whole = shown("space")
     monkeypatch.setattr("sys.stdout.isatty", lambda: True)
-    assert shown("space") + shown("start") == "Start\n=====\n"
+    assert shown("space") + shown("first") == "First\n=====\n"
     assert paged == [whole]

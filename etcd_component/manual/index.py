@@ -1,0 +1,39 @@
+"""The parts of the manual and the order of its pages, as docs/README.md lists them."""
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+from etcd_component.manual import pages
+from etcd_component.manual.pages import Page
+
+_ROW: Final = re.compile(r"^\| (.*) \| \[.*\]\((.*)\) \|$", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Part:
+    """A section of the index, and the pages that its table lists."""
+
+    topic: str
+    title: str
+    pages: list[Page]
+
+
+def _rows(markdown: str) -> list[tuple[str, str]]:
+    index = Page(pages.INDEX)
+    return [(question, index.resolve(link)) for question, link in _ROW.findall(markdown)]
+
+
+def questions() -> list[tuple[str, str]]:
+    """Each question of the index, and the path of its answer, with the anchor if it has one."""
+    return _rows(pages.by_path()[pages.INDEX].text)
+
+
+def parts() -> list[Part]:
+    """The parts, in the order of the index."""
+    known, found = pages.by_path(), []
+    for section in known[pages.INDEX].sections:
+        paths = dict.fromkeys(link.partition("#")[0] for _, link in _rows(section.text))
+        if listed := [known[path] for path in paths if path in known]:
+            found.append(Part(section.anchor, section.title, listed))
+    return found

@@ -1,0 +1,89 @@
+"""Questions in the words of operators find their answers with `etcd-cluster help`.
+
+They are short phrases in the vocabulary of public reports about etcd and Patroni. The pages that
+count as answers are model-labelled. If one fails, first add the missing words to its page.
+"""
+
+import pytest
+
+from etcd_component.manual import entries, topics, words
+from etcd_component.manual.search import search
+
+FIRST = {
+    "no space left": "full-disk",
+    "server crashed": "dead-machine",
+    "restore backup": "restore",
+    "connect patroni": "patroni",
+    "update etcd": "versions",
+    "email alerts": "set-up-monitoring",
+    "kernel patching": "reboot",
+    "database space exceeded": "defrag",
+    "company CA": "certificates",
+    "Patroni cannot reach etcd": "troubleshooting",
+    "etcd is slow": "troubleshooting",
+    "air gapped": "closed-networks",
+    "offline install": "closed-networks",
+    "no quorum": "on-call",
+    "connection refused": "troubleshooting",
+    "failed to get list of machines": "troubleshooting",
+    "waiting on etcd": "troubleshooting",
+    "404 page not found": "troubleshooting",
+    "no route to host": "troubleshooting",
+    "context deadline exceeded": "troubleshooting",
+    "apply request took too long": "troubleshooting alerts",
+    "request timed out": "troubleshooting",
+    "frequent leader elections": "troubleshooting alerts",
+    "db size growing": "defrag",
+    "defrag periodically": "defrag",
+    "recover from quorum loss": "restore on-call",
+    "cluster is unhealthy": "on-call",
+    "replace failed member": "dead-machine",
+    "network partition": "troubleshooting",
+    "corrupted data directory": "dead-machine",
+    "disaster recovery": "restore",
+    "firewall ports 2379 2380": "nodes",
+    "leader demoted when etcd is down": "patroni troubleshooting on-call",
+    "scale up etcd": "members",
+    "change node ip": "members",
+    "certs expired": "certificates",
+}
+"""By each question, the pages of which one must come first."""
+
+
+@pytest.fixture(scope="module")
+def sections():
+    return entries.read()
+
+
+def answers(question, sections):
+    """The pages that the command shows. It does not search for a topic."""
+    if place := topics.find(question):
+        return [place.page.topic]
+    return [hit.place.page.topic for hit in search(question, sections)]
+
+
+@pytest.mark.parametrize("question", FIRST)
+def test_the_answer_comes_first(question, sections):
+    assert answers(question, sections)[0] in FIRST[question].split()
+
+
+def test_the_changelog_and_the_pages_for_contributors_are_not_searched(sections):
+    searched = {section.place.page.topic for section in sections}
+    assert searched.isdisjoint({"changelog", "contribute", "architecture", "tested", "index"})
+
+
+@pytest.mark.parametrize(
+    "forms",
+    [
+        "rotate rotation rotating rotated",
+        "expire expires expiry expiration",
+        "replace replacement replacing",
+        "address addresses",
+        "proxy proxies",
+        "stop stopped",
+        "add added adding",
+        "can't cannot doesn't not",
+    ],
+)
+def test_the_forms_of_a_word_are_one_term(forms):
+    assert len(set(words.terms(forms))) == 1
