@@ -7,19 +7,11 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.docs.pages import ROOT
+from tests import documented
 
 _NEW = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650"
 _CA = "-addext keyUsage=critical,keyCertSign,cRLSign -addext basicConstraints=critical,CA:TRUE"
 _ISSUER = "-CA issuing.crt -CAkey issuing.key"
-
-
-def block(heading: str) -> str:
-    """Return the only block of code under a heading."""
-    page = (ROOT / "docs/operations/certificates.md").read_text()
-    section = page.split(f"# {heading}\n")[1].split("\n#")[0]
-    (code,) = re.findall(r"(?s)```\w+\n(.*?)```", section)
-    return code
 
 
 class Company:
@@ -45,17 +37,19 @@ class Company:
 
     def request(self) -> None:
         """Take step 1."""
-        self.run(block("1. Create a key and a signing request"))
+        self.run(documented.company_ca("1. Create a key and a signing request"))
 
     def sign(self, days: int, subnet: str = "10.10.10") -> None:
         """Issue what step 2 asks for, and take step 3."""
-        extensions = block("2. Ask for the certificate").replace("10.10.10.", f"{subnet}.")
+        extensions = documented.company_ca("2. Ask for the certificate").replace(
+            "10.10.10.", f"{subnet}."
+        )
         (self.home / "extensions").write_text(extensions)
         self.run(
             f"openssl x509 -req -in etcd-ca/ca.csr {_ISSUER} -days {days} -extfile extensions"
             " -out etcd-ca/ca.crt\ncat issuing.crt root.crt > etcd-ca/company.crt"
         )
-        assert self.run(block("3. Check the answer")).endswith(": OK\n")
+        assert self.run(documented.company_ca("3. Check the answer")).endswith(": OK\n")
 
     def colleague(self, name: str) -> dict[str, str]:
         """Issue a client certificate for another purpose. Return etcdctl's variables for it."""
@@ -67,5 +61,5 @@ class Company:
 
     def settings(self) -> dict[str, str]:
         """Return the values that step 4 sets."""
-        found = re.findall(r"etcd:(\w+) < ~/(\S+)", block("4. Create the cluster"))
+        found = re.findall(r"etcd:(\w+) < ~/(\S+)", documented.company_ca("4. Create the cluster"))
         return {name: (self.home / path).read_text() for name, path in found}

@@ -15,20 +15,18 @@ import pytest
 from etcd_component.agent.backup import trial
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3.client import Patience, Request
-from tests import proxy
+from tests import documented, proxy
 from tests.backup import seaweedfs
-from tests.backup.conftest import ROOT
 from tests.backup.job import back_up
 from tests.backup.seaweedfs import ADMIN, SeaweedFs
 
 MIB = 1 << 20
-MANUAL = (ROOT / "docs/operations/backup-targets.md").read_text()
-(DOCUMENTED,) = re.findall(r"```json\n(.*?)```", MANUAL, re.DOTALL)
+DOCUMENTED = documented.s3_policy("backups")
 
 
 def changed(without: str = "^$", more: tuple[str, ...] = ()) -> str:
     """The manual's policy for all buckets, without the actions that match, and with more."""
-    policy = json.loads(DOCUMENTED.replace(":::backups", ":::*"))
+    policy = json.loads(documented.s3_policy("*"))
     (statement,) = policy["Statement"]
     kept = [name for name in statement["Action"] if not re.search(without, name)]
     statement["Action"] = [*kept, *more]

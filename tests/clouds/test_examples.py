@@ -10,6 +10,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from tests import documented
 from tests.clouds.examples import ROOT, SECRETS, Run, boot_checkers, created, python
 
 pytestmark = [pytest.mark.feature("clouds"), pytest.mark.slow]
@@ -191,9 +192,7 @@ def test_aws_nodes_back_up_with_a_role_that_has_the_policy_of_the_manual():
         run.one("InstanceProfile"),
     )
     # tests/backup/test_policies.py runs the agent with this policy.
-    page = (ROOT / "docs/operations/backup-targets.md").read_text()
-    documented = re.search(r"```json\n(.*?)```", page, re.DOTALL)[1].replace("backups", bucket)
-    assert json.loads(policy.inputs["policy"]) == json.loads(documented)
+    assert json.loads(policy.inputs["policy"]) == json.loads(documented.s3_policy(bucket))
     assert policy.inputs["role"] == profile.inputs["role"] == run.one("Role").id
     for seq, machine in run.machines.items():
         assert machine.inputs["iamInstanceProfile"] == profile.id

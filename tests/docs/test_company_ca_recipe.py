@@ -3,7 +3,8 @@
 import pytest
 
 from etcd_component.plan.pki.ca_renewal import is_renewal
-from tests.company_ca import Company, block
+from tests import documented
+from tests.company_ca import Company
 
 
 def issued(home, **options):
@@ -48,4 +49,4 @@ def test_the_same_request_signed_again_is_a_renewal_even_with_other_constraints(
     former = company.settings()["etcd_ca_cert"]
     company.sign(days=730, subnet="10.10.11")
     assert is_renewal(former, company.settings()["etcd_ca_cert"])
-    assert "etcd:etcd_ca_cert < ~/etcd-ca/chain.crt" in block("Renew your own CA")
+    assert "etcd:etcd_ca_cert < ~/etcd-ca/chain.crt" in documented.company_ca("Renew your own CA")

@@ -1,6 +1,7 @@
 """The README, and the functions that read its commands and their outputs."""
 
 import re
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -8,7 +9,8 @@ import yaml
 
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.testing import EtcdMocks
-from tests.live.readme import TASKS, Step, missing_output, pages, script, steps
+from tests import documented
+from tests.live.readme import Step, missing_output, script, steps
 from tests.unit.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]
@@ -103,14 +105,12 @@ def test_commands_can_be_copied_without_a_prompt(page: Path) -> None:
     assert [line for block in blocks for line in block.splitlines() if line.startswith("$ ")] == []
 
 
-def test_every_task_with_marked_commands_is_run():
-    folders = {ROOT / "docs" / name for name in ("operations", "clients", "monitoring")}
-    marked = {page for page in PAGES if page.parent in folders and steps(page.read_text())}
-    assert marked - {ROOT / name for name in TASKS} == set(), "add it to TASKS"
+def test_a_block_in_a_numbered_step_is_read_like_one_at_the_margin():
+    assert steps(textwrap.indent(TEXT, "   ")) == steps(TEXT)
 
 
 def test_the_quickstart_has_four_commands_and_the_last_task_removes_the_stack() -> None:
-    commands = [step.command for step in steps(pages(ROOT))]
+    commands = [step.command for step in documented.quickstart_and_tasks("10.10.10")]
     assert [command.split()[0] for command in commands[:4]] == [
         "uv",
         "etcd-cluster",

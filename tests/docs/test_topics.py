@@ -1,6 +1,5 @@
 """Every page can be read with `etcd-cluster help`, and messages name pages in that way."""
 
-import ast
 import re
 
 import pytest
@@ -8,7 +7,7 @@ import pytest
 from etcd_component.cli.arguments import COMMANDS
 from etcd_component.manual import index, pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
-from tests.docs.pages import sources
+from tests.docs.pages import sources, strings
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
 """They have the address to which alerts link, and describe the setting for it."""
@@ -16,12 +15,6 @@ RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
 
 def opens(topic):
     return topics.attachment(topic) or ((place := topics.find(topic)) and place.text)
-
-
-def strings(source):
-    nodes = list(ast.walk(ast.parse(source)))
-    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
-    return [str(n.value) for n in nodes if isinstance(n, ast.Constant) and n not in docstrings]
 
 
 def test_no_message_names_a_page_by_its_file():

@@ -1,6 +1,6 @@
-"""Run the commands of the README in one shell, in order.
+"""Read the marked blocks of a page, and run their commands in one shell, in order.
 
-The pages of `TASKS` follow. A comment before a code block says what the block is:
+A comment before a code block says what the block is:
 
 - `<!-- run -->`: commands, one a line, without a prompt, so that they can be copied
 - `<!-- output -->`: what the commands of the block before print; `...` stands for lines left out
@@ -21,18 +21,6 @@ from pathlib import Path
 
 from dev.driver.stack import CHECKOUT, engine_environment
 from dev.lab import Lab
-
-TASKS = (
-    "docs/operations/change-a-setting.md",
-    "docs/clients/connect-clients.md",
-    "docs/operations/change-a-setting.md",
-    "docs/operations/defrag.md",
-    "docs/operations/backup.md",
-    "docs/emergencies/restore.md",
-    "docs/monitoring/set-up-monitoring.md",
-    "docs/operations/destroy.md",
-)
-"""The pages whose commands run on the cluster of the quickstart, in this order."""
 
 _SECONDS = 600
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")
@@ -59,16 +47,18 @@ class Step:
     same_block: bool = False
 
 
-def pages(root: Path) -> str:
-    """The README and the pages of tasks, in the order in which a reader follows them."""
-    return "\n".join((root / page).read_text() for page in ("README.md", *TASKS))
+def with_blocks_unindented(text: str) -> str:
+    """Move the blocks of code in numbered steps to the margin, as a reader copies them."""
+    return re.sub(
+        r"(?ms)^( +)```.*?^\1```$", lambda block: re.sub(f"(?m)^{block[1]}", "", block[0]), text
+    )
 
 
 def steps(text: str) -> list[Step]:
     """All steps of a reader who follows the text."""
     result: list[Step] = []
     previous = ""
-    for kind, path, content in _BLOCK.findall(text):
+    for kind, path, content in _BLOCK.findall(with_blocks_unindented(text)):
         if kind == "run":
             commands = [line for line in content.splitlines() if line.strip()]
             result += [Step(line, same_block=number > 0) for number, line in enumerate(commands)]

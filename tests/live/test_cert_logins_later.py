@@ -4,6 +4,7 @@ import pytest
 
 from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, processes, shell
+from tests import documented
 from tests.live.adoptions import inspected
 from tests.live.cert_logins import (
     TOOL,
@@ -15,7 +16,6 @@ from tests.live.cert_logins import (
 )
 from tests.live.conftest import inventory
 from tests.live.data import back_up
-from tests.live.documented_edits import CERT_LOGIN_EDITS
 from tests.live.patroni_pair import (
     CLIENTS,
     install_client_files,
@@ -26,6 +26,8 @@ from tests.live.patroni_pair import (
 from tests.live.runs import words
 
 __all__ = ["client_of", "pair"]
+
+CERT_LOGIN_EDITS = documented.certificate_login_edits()
 
 pytestmark = [pytest.mark.feature("cert-logins"), pytest.mark.slow]
 

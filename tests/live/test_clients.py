@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -12,22 +11,20 @@ import pytest
 import yaml
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.driver.stack import CHECKOUT, Project
+from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process
+from tests import documented
 from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.feature("clients")
 
-PAGE = (CHECKOUT / "docs/clients/connect-clients.md").read_text()
-
 
 def run_example(client: EtcdctlClient, *program: str, language: str) -> str:
     """The output of the page's example in this language, run with the client's variables."""
-    (example,) = re.findall(rf"^```{language}\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
     result = subprocess.run(
         program,
-        input=example,
+        input=documented.client_example(language),
         env={"PATH": os.environ["PATH"], **client.environment},
         capture_output=True,
         text=True,
@@ -42,8 +39,7 @@ def run_example(client: EtcdctlClient, *program: str, language: str) -> str:
 def test_documented_client_examples_work(
     nodes: Lab, project: Project, etcdctl: Path, tmp_path: Path
 ) -> None:
-    (variables,) = re.findall(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
-    tool = yaml.safe_load(variables)["etcd_clients"]["tool"]
+    tool = yaml.safe_load(documented.client_example("yaml"))["etcd_clients"]["tool"]
     stack = project.stack(inventory(nodes, 1, etcd_clients={"tool": tool}))
     stack.up()
     stack.client("tool", tmp_path / "tool")

@@ -6,7 +6,8 @@ import pytest
 
 from dev.clients.etcdctl import served_certificate
 from dev.driver.run import Run
-from tests.company_ca import Company, block
+from tests import documented
+from tests.company_ca import Company
 from tests.live.conftest import inventory
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
 
@@ -18,7 +19,7 @@ pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
 def follow(stack, company, heading):
     """Run a section's commands in the project's directory, and return their output."""
     own = {"PULUMI_STACK": stack.name, "PULUMI_SKIP_CONFIRMATIONS": "true"}
-    argv = ["bash", "-ec", block(heading).replace("~/", f"{company.home}/")]
+    argv = ["bash", "-ec", documented.company_ca(heading).replace("~/", f"{company.home}/")]
     with Run(argv, stack.project.program, stack.project.environment | own, "") as run:
         outcome = run.wait(300)
     stack.project.new_file("recipe").write_text(outcome.text)

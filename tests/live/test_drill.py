@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
+from dev.driver.stack import COMMITTED_SUBNET, engine_environment
 from dev.lab import Lab
-from tests.live.readme import copy_checkout, follow, steps
+from tests import documented
+from tests.live.readme import copy_checkout, follow
 
 pytestmark = pytest.mark.feature("disaster-recovery")
 
@@ -20,9 +21,7 @@ def test_disaster_recovery_drill_restores_the_data_of_a_lost_lab(lab: Lab, tmp_p
     checkout = copy_checkout(tmp_path / "checkout")
     file = checkout / "stacks/Pulumi.three.yaml"
     file.write_text(file.read_text().replace(COMMITTED_SUBNET, f"{subnet}."))
-    todo = steps(
-        (CHECKOUT / "docs/emergencies/restore.md").read_text().replace(COMMITTED_SUBNET, f"{subnet}.")
-    )
+    todo = documented.drill(subnet)
     own = {"ETCD_LAB": f"{name}:{subnet}", "PULUMI_ETCD_LAB": f"/var/lib/etcd-lab/{name}"}
     environment = engine_environment() | own
     try:

@@ -18,8 +18,9 @@ from dev.nodes import foreign
 from dev.nodes.inspection import traces
 from etcd_component.model.releases import published
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
+from tests import documented
 from tests.live.patroni_pair import pair, same_primary
-from tests.live.readme import Step, follow, steps
+from tests.live.readme import Step, follow
 
 pytestmark = pytest.mark.feature("adoption")
 
@@ -148,13 +149,11 @@ def edit(inventory: Path, replacements: dict[str, str]) -> None:
 
 
 def follow_the_page(former: foreign.Pigsty, project: Project, pigsty: Path) -> None:
-    page = (CHECKOUT / "docs/move-in/from-pigsty.md").read_text()
-    page = page.replace(COMMITTED_SUBNET, f"{former.lab.naming.subnet}.")
-    page = page.replace("~/pigsty", str(pigsty)).replace("8e9e05c52164694d", former.cluster_id)
+    todo = documented.adoption_from_pigsty(former.lab.naming.subnet, str(pigsty), former.cluster_id)
     own = {"PULUMI_STACK": "prod", "PULUMI_SKIP_CONFIRMATIONS": "true"}
     # The command of the project's copy, as for `Stack`.
     command = Step('etcd-cluster() { python -m etcd_component "$@"; }')
-    follow([command, *steps(page)], project.program, project.environment | NO_CHECKPOINTS | own)
+    follow([command, *todo], project.program, project.environment | NO_CHECKPOINTS | own)
 
 
 def start_clients(former: foreign.Pigsty, pair: Pair, directory: Path) -> None:

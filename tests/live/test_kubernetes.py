@@ -1,14 +1,13 @@
 """A real API server keeps its objects and its watches while its etcd changes."""
 
-import re
 import subprocess
 
 import pytest
 import yaml
 
 from dev.clients.gateway import Member, encoded
-from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
+from tests import documented
 from tests.live.conftest import inventory
 from tests.live.data import back_up
 from tests.live.kubernetes import ApiServer, program
@@ -17,8 +16,7 @@ from tests.node.defragmentation import JOURNAL, spans_in
 
 pytestmark = pytest.mark.feature("kubernetes")
 
-PAGE = (CHECKOUT / "docs/clients/certificate-logins.md").read_text()
-VARIABLES = yaml.safe_load(re.search(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)[1])
+VARIABLES = documented.kubernetes_variables()
 
 
 @pytest.fixture

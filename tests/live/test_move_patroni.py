@@ -11,12 +11,11 @@ from contextlib import contextmanager
 import pytest
 
 from dev.clients.patroni import _OWN_SETTINGS, NUMBERS
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
 from dev.nodes.inspection import shell
-from tests import debian_etcd
+from tests import debian_etcd, documented
 from tests.dependents import follow_fixes
 from tests.live.patroni_pair import pair, postgres_processes
-from tests.live.readme import Step, copy_checkout, follow, steps, user_environment
+from tests.live.readme import Step, copy_checkout, follow, user_environment
 
 pytestmark = pytest.mark.feature("patroni-move")
 
@@ -31,7 +30,6 @@ class Reader:
     """A user with a checkout, a place for the state, and the host keys."""
 
     def __init__(self, lab, directory, etcdctl, old=OLD):
-        self.old = old
         self.lab, self.checkout = lab, copy_checkout(directory / "checkout")
         home, programs = directory / "home", directory / "bin"
         self.environment = user_environment(lab, home, etcdctl.parent)
@@ -49,12 +47,7 @@ class Reader:
         servers = " ".join(map(lab.naming.address, (*old[:3], *NUMBERS)))
         scan = Step(f"ssh-keyscan {servers} >> ~/.ssh/known_hosts")
         follow([Step("make setup"), scan], self.checkout, self.environment)
-        parts = (CHECKOUT / "docs/move-in/move-patroni.md").read_text().split("\n### ")[1:]
-        self.sections = [(part.partition("\n")[0], self._steps(part)) for part in parts]
-
-    def _steps(self, text):
-        text = re.sub(r"(?<=10\.10\.10\.)1(\d)", lambda last: str(self.old[int(last[1])]), text)
-        return steps(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
+        self.sections = documented.migration_of_patroni(lab.naming.subnet, old)
 
     def next(self, title):
         """The steps of the next section, which must have this title."""

@@ -2,11 +2,11 @@
 
 import pytest
 
-from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
+from tests import documented
 from tests.live.conftest import inventory
 from tests.live.hosts import NODES
-from tests.live.readme import script, steps
+from tests.live.readme import script
 from tests.live.space import fill
 
 pytestmark = pytest.mark.feature("on-call")
@@ -22,7 +22,7 @@ def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connec
     client("put", "/kept", "yes")
     fill(client)
 
-    shell(nodes, FIRST, script(steps((CHECKOUT / "docs/emergencies/on-call.md").read_text())))
+    shell(nodes, FIRST, script(documented.on_a_node()))
 
     client("put", "/again", "yes")
     assert client("get", "/kept", "--print-value-only").strip() == "yes"

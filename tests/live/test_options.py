@@ -5,17 +5,15 @@ from __future__ import annotations
 import pytest
 
 from dev.driver.run import Outcome
-from dev.driver.stack import CHECKOUT, Project
+from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, processes
+from tests import documented
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.readme import steps
 from tests.live.runs import up
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
-
-HEADING = "## Partial updates"
 
 
 def test_target_and_replace_are_rejected_where_they_would_break_members(
@@ -89,10 +87,7 @@ def test_replacing_the_only_member_is_rejected_and_refresh_changes_nothing(
     assert refused.status != 0
     assert "it is the only member, and removing it would end the cluster" in refused.text
 
-    page = (CHECKOUT / "docs/contributing/guards.md").read_text()
-    section = page[page.index(HEADING) :]
-    (step,) = steps(section)
-    program, *argv = step.command.replace("--stack prod", "").split()
+    program, *argv = documented.after_a_refused_replacement()
     assert program == "pulumi"
     assert not stack.pulumi(*argv).changed
 

@@ -7,9 +7,9 @@ import yaml
 
 from dev.clients.patroni import PATRONI, SHORT_TIMES
 from dev.clients.rows import writing_rows
-from dev.driver.stack import CHECKOUT
 from dev.nodes import foreign
 from dev.nodes.inspection import shell
+from tests import documented
 from tests.live.adoptions import described
 from tests.live.hosts import NAMES, NODES
 from tests.live.patroni_operator import DEMOTES, UNTOUCHED, Operator, advice_in
@@ -170,8 +170,7 @@ def test_the_advised_times_outlast_a_long_election(operator, pair, connect):
 
 
 def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(operator, pair):
-    page = (CHECKOUT / "docs/clients/patroni.md").read_text()
-    operator.follow(re.search("`patronictl [^`]*failsafe_mode[^`]*`", page)[0])
+    operator.follow(f"`{documented.failsafe_command()}`")
     pair.wait_for_contact()
     with same_primary(pair):
         for number in NODES:

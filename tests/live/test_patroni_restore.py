@@ -9,8 +9,8 @@ import pytest
 
 from dev.clients.patroni import NUMBERS, PATRONI
 from dev.clients.rows import writing_rows
-from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell
+from tests import documented
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import (
@@ -187,15 +187,13 @@ def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
     assert "by acquiring session lock" in pair.journals(200)
     assert "7000000" in value(connect(stack), "/pg/main/config")
 
-    page = (CHECKOUT / "docs/emergencies/restore.md").read_text()
-    recipe = page.partition("on purpose")[2].split("```")[1].removeprefix("shell")
+    recipe, command = documented.old_patroni_config()
     password = stack.shell_variables(f". {tmp_path}/pg-main/etcdctl.env")["ETCDCTL_PASSWORD"]
     backup = base64.b64encode((tmp_path / "old.db").read_bytes()).decode()
     shell(nodes, FIRST + 2, "base64 -d >/tmp/backup.db", stdin=backup)
-    script = f"cd /tmp; export ETCDCTL_PASSWORD=$(cat){recipe}cat config.json"
+    script = f"cd /tmp; export ETCDCTL_PASSWORD=$(cat)\n{recipe}cat config.json"
     old = json.loads(shell(nodes, FIRST + 2, script, stdin=password).splitlines()[-1])
     assert (old["loop_wait"], old.get("maximum_lag_on_failover")) == (2, None)
-    command = page.partition("on purpose")[2].partition("Then run `")[2].partition("`")[0]
     script = f"cd /tmp; cat >config.json; echo y | PATRONICTL_CONFIG_FILE={PATRONI} {command}"
     shell(nodes, NUMBERS[0], script, stdin=json.dumps(old))
     assert json.loads(value(connect(stack), "/pg/main/config")) == old

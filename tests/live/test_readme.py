@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
-from tests.live.readme import Step, copy_checkout, follow, pages, steps, user_environment
+from dev.driver.stack import CHECKOUT, engine_environment
+from tests import documented
+from tests.live.readme import Step, copy_checkout, follow, user_environment
 from tests.terminal import CTRL_C, converse
 
 pytestmark = pytest.mark.feature("quickstart")
@@ -59,7 +60,7 @@ def user(nodes, etcdctl, tmp_path):
 
 @pytest.mark.core
 def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user):
-    todo = steps(pages(CHECKOUT).replace(COMMITTED_SUBNET, f"{nodes.naming.subnet}."))
+    todo = documented.quickstart_and_tasks(nodes.naming.subnet)
     assert len(todo) > 20, "the README lacks its `<!-- run -->` comments"
     install, init, enter, up = (step.command for step in todo[:4])
     user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; {install}/*.whl")

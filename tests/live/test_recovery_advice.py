@@ -11,10 +11,10 @@ import yaml
 
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from tests import documented
 from tests.live.adoptions import inspected
 from tests.live.certificates import signers
 from tests.live.conftest import inventory
-from tests.live.documented_edits import CERT_LOGIN_EDITS
 from tests.live.hosts import names
 from tests.live.runs import words
 from tests.live.space import fill
@@ -122,9 +122,10 @@ def test_adoption_ends_nospace_without_any_password(size, key, nodes, project, c
 def test_one_message_leads_back_from_an_interrupted_second_step(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     plain = stack.config
-    stack.edit(**CERT_LOGIN_EDITS[0])
+    edits = documented.certificate_login_edits()
+    stack.edit(**edits[0])
     stack.up()
-    stack.edit(**CERT_LOGIN_EDITS[1])
+    stack.edit(**edits[1])
     with stack.started("up", "--yes", "--skip-preview") as run:
         assert run.until(lambda text: "-tls updating" in text), run.text
         os.kill(run.pid, signal.SIGINT)

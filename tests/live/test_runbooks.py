@@ -6,10 +6,10 @@ import pytest
 import yaml
 
 from dev.driver.run import Run
-from dev.driver.stack import CHECKOUT
 from dev.lab import node
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.backups.backup_names import NAME
+from tests import documented
 from tests.live.space import FILL, SMALL_DISK
 from tests.node.members import eventually
 
@@ -25,14 +25,6 @@ LEFTOVERS = (
 )
 
 
-def blocks(page, heading=""):
-    """The commands and edits of a page, or of one section."""
-    text = (CHECKOUT / "docs" / page).read_text()
-    if heading:
-        text = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"```(?:shell|yaml)\n(.*?)```", text, re.DOTALL)
-
-
 def in_project(stack, block, status=0):
     own = {"PULUMI_STACK": stack.name, "PULUMI_SKIP_CONFIRMATIONS": "true"}
     argv = ["bash", "-ec", re.sub(r"\bprod\b", stack.name, block)]
@@ -45,7 +37,7 @@ def in_project(stack, block, status=0):
 
 
 def reboot(nodes, stack):
-    check, restart, wait = blocks("operations/reboot.md")
+    check, restart, wait = documented.reboot()
     eventually("it is healthy", lambda: stack.status().status == 0)
     assert "etcd: healthy" in in_project(stack, check)
     before = node.init(nodes.naming, FIRST)
@@ -55,7 +47,7 @@ def reboot(nodes, stack):
 
 
 def restore_an_older_backup(stack, etcdctl):
-    show, date, edit, apply = blocks("emergencies/restore.md", "Restore yesterday's backup")
+    show, date, edit, apply = documented.restore_of_an_older_backup()
     stack.action("backup")
     wanted = max(match[0] for match in NAME.finditer(in_project(stack, show)))
     etcdctl("put", "/key", "a mistake")
@@ -66,7 +58,7 @@ def restore_an_older_backup(stack, etcdctl):
 
 
 def free_a_full_disk(nodes, stack):
-    status, *on_node, afterwards = blocks("emergencies/full-disk.md")
+    status, *on_node, afterwards = documented.full_disk()
     shell(nodes, FIRST, SMALL_DISK.replace("800M", "1500M"))
     for file in LEFTOVERS:
         shell(nodes, FIRST, f"mkdir -p $(dirname {file}); touch {file}")

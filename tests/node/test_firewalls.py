@@ -1,12 +1,11 @@
 """The preflight with the real firewalld and ufw. Real connections check its verdicts and advice."""
 
 import re
-from pathlib import Path
 
 import pytest
 
 from dev.lab import hardened
-from tests import apt
+from tests import apt, documented
 from tests.firewalls import advised_commands, open_ports
 from tests.node.members import Members
 
@@ -86,11 +85,7 @@ class Machine:
         assert "warning" not in self.preflight([2, 3], *options)
 
     def assert_the_manual_works(self, program):
-        page = (Path(__file__).parents[2] / "docs/plan/nodes.md").read_text()
-        blocks = re.findall(r"```shell\n(.*?)```", page, re.DOTALL)
-        self.shell(
-            next(each for each in blocks if program in each).replace("10.10.10.11", f"{IPV4}15")
-        )
+        self.shell(documented.firewall_commands(program, f"{IPV4}15"))
         assert self.open_to(15, OUTSIDER) == [BOTH, []]
 
 

@@ -1,0 +1,228 @@
+"""The tests that `make test` leaves out still find in the manual what they expect.
+
+If you change a block on purpose, correct the expectation here, and run the test that takes it.
+"""
+
+import json
+import re
+
+import pytest
+import yaml
+
+from dev.driver.stack import COMMITTED_SUBNET
+from dev.pairs import cert_logins
+from etcd_component.manual import pages
+from etcd_component.manual.pages import ROOT
+from etcd_component.shared.backups.backup_names import NAME
+from tests import documented
+from tests.docs.pages import strings
+from tests.live.readme import steps
+
+SUBNET = "10.10.77"
+LEFT_OUT = (
+    *(f"tests/{part}/**/*.py" for part in ("lab", "live", "node", "vm", "clouds", "backup")),
+    "tests/*.py",
+    "dev/pairs/**/*.py",
+)
+
+
+def outline(todo):
+    """A word for each step, with `>` if its output is compared."""
+    found = []
+    for step in todo:
+        program, argument, *_ = [*re.findall(r"[\w-]+", step.command), ""]
+        name = argument if program in {"etcd-cluster", "etcdctl", "pulumi", "make"} else program
+        found.append({"sed": "edit", "printf": "file"}.get(name, name) + ">" * bool(step.output))
+    return " ".join(found)
+
+
+def addresses(todo):
+    """The addresses in the commands, those of the lab by their last number."""
+    found = re.findall(r"\b10\.\d+\.\d+\.\d+", " ".join(step.command for step in todo))
+    return {each.removeprefix(f"{SUBNET}.") for each in found}
+
+
+def test_no_such_test_reads_a_page_by_itself():
+    found = []
+    for file in {file for pattern in LEFT_OUT for file in ROOT.glob(pattern)}:
+        source = file.read_text()
+        if file.name != "documented.py" and re.search(r"\.md\b|\.manual\b|docs|documented", source):
+            names = [text for text in strings(source) if re.search(r"(?<!\*)\.md\b|^docs/", text)]
+            names += re.findall(r"etcd_component\.manual|tests\.docs|documented\._\w+", source)
+            found += [f"{file.relative_to(ROOT)}: {name}" for name in names]
+    assert found == [], "add a function to tests/documented.py"
+
+
+def test_each_function_is_checked_here():
+    functions = re.findall(r"(?m)^def ([a-z]\w+)", (ROOT / "tests/documented.py").read_text())
+    checks = (ROOT / __file__).read_text()
+    assert [name for name in functions if f"documented.{name}(" not in checks] == []
+
+
+def test_each_marked_block_is_run_once():
+    subnet = COMMITTED_SUBNET.rstrip(".")
+    run = [
+        *documented.quickstart_and_tasks(subnet),
+        *documented.drill(subnet),
+        *documented.on_a_node(),
+        *documented.adoption_from_pigsty(subnet, "~/pigsty", "8e9e05c52164694d"),
+        *(
+            each
+            for _, todo in documented.migration_of_patroni(subnet, range(10, 20))
+            for each in todo
+        ),
+    ]
+    # tests/scripts/test_teams.py runs the first two pages. The third has a test below.
+    others = [p for p in pages.by_path().values() if p.topic not in {"sizing", "state", "guards"}]
+    marked = [step for page in others for step in steps(page.text)]
+    assert sorted(run, key=repr) == sorted(marked, key=repr), "add its section to TASKS"
+
+
+def test_the_quickstart_and_the_tasks():
+    todo = documented.quickstart_and_tasks(SUBNET)
+    assert outline(todo) == (
+        "uv init cd up export eval put> edit preview> status> status> edit up client client "
+        "client> tool tool> edit preview> up> defrag> edit up backup backups edit up edit up "
+        "monitoring edit up destroy> stack"
+    )
+    assert addresses(todo) == {"10", "11", "12"}
+    install, init, enter, up = (step.command for step in todo[:4])
+    assert (install, enter, up) == ("uv tool install .", "cd ~/my-etcd", "etcd-cluster up")
+    assert init.count("--node") == 3
+
+
+def test_the_drill():
+    todo = documented.drill(SUBNET)
+    assert outline(todo) == "up eval eval put ETCDCTL_ENDPOINTS lab-down edit up eval get>"
+    assert addresses(todo) == {"10"}
+
+
+def test_the_commands_on_a_node():
+    todo = documented.on_a_node()
+    assert (
+        outline(todo)
+        == "file stored export endpoint revision compact defrag alarm endpoint snapshot"
+    )
+    assert todo[-1].command.endswith(" /root/etcd.db")
+
+
+def test_the_adoption_from_pigsty():
+    todo = documented.adoption_from_pigsty(SUBNET, "/srv/pigsty", "c0ffee")
+    assert outline(todo) == "inspect edit stack config config config preview up> status"
+    assert addresses(todo) == {"10", "11", "12"}
+    assert re.search("c0ffee.* /srv/pigsty/pigsty.yml$", todo[1].command)
+
+
+def test_the_migration_of_patroni():
+    stages = documented.migration_of_patroni(SUBNET, (30, 31, 32))
+    assert [(title, outline(todo)) for title, todo in stages] == [
+        ("Create the new cluster", "inspect> test stack up client"),
+        ("Pause Patroni", "ssh"),
+        ("Copy the keys of other programs", "ssh scp edit up"),
+        ("Switch Patroni", "file sh sh"),
+        ("Check, and resume", "arrived>"),
+        ("Disable the old etcd", "file sh status"),
+        ("Take the usual ports back", "edit ssh up client sh sh sleep ssh ssh"),
+    ]
+    todo = [step for _, each in stages for step in each]
+    assert addresses(todo) == {"20", "21", "30", "31", "32"}
+    assert "new.yaml" in todo[0].command
+    _, primary, replica = dict(stages)["Switch Patroni"]
+    assert (addresses([primary]), addresses([replica])) == ({"20"}, {"21"})
+
+
+def test_the_command_after_a_refused_replacement():
+    assert documented.after_a_refused_replacement() == ["pulumi", "refresh", "--yes"]
+
+
+def test_the_reboot():
+    check, restart, wait = documented.reboot()
+    assert (check, restart) == ("etcd-cluster status prod\n", "systemctl reboot\n")
+    assert wait.startswith("until etcd-cluster status prod")
+
+
+def test_the_restore_of_an_older_backup():
+    show, date, edit, apply = documented.restore_of_an_older_backup()
+    assert show == "etcd-cluster backups prod\n"
+    assert "yesterday 18:00" in date
+    assert yaml.safe_load(NAME.sub("it", edit)) == {"etcd_restore": {"from": "it", "number": 1}}
+    assert apply.startswith("etcd-cluster up prod\n")
+
+
+def test_the_full_disk():
+    status, *on_node, afterwards = documented.full_disk()
+    assert status == "etcd-cluster status prod\n"
+    assert afterwards.endswith(status)
+    programs = " ".join(block.split()[0] for block in on_node)
+    assert programs == "df journalctl rm rm etcd-node rm du rm du"
+    assert NAME.search(on_node[5])
+    assert "member.before-restore-" in on_node[7]
+
+
+def test_the_old_config_of_patroni():
+    script, command = documented.old_patroni_config()
+    for name in (" backup.db ", "--user pg-main", "/pg/main/config", "> config.json"):
+        assert name in script
+    assert command == "patronictl edit-config --replace config.json"
+
+
+def test_the_failsafe_mode():
+    assert documented.failsafe_command() == "patronictl edit-config -s failsafe_mode=true"
+
+
+def test_the_examples_of_clients():
+    declared = yaml.safe_load(documented.client_example("yaml"))
+    assert declared["etcd_clients"]["tool"] == {"kind": "generic", "prefix": "/tool/"}
+    for language in ("sh", "python"):
+        assert re.search("(?s)/tool/greeting.*hello", documented.client_example(language))
+
+
+def test_the_variables_for_kubernetes():
+    assert documented.kubernetes_variables() == {
+        "etcd_cert_logins": True,
+        "etcd_clients": {"k8s": {"kind": "kubernetes"}},
+        "etcd_backup": True,
+        "etcd_defrag": True,
+        "etcd_options": {"watch-progress-notify-interval": "5s"},
+    }
+
+
+def test_certificate_logins_take_a_rotation_of_the_ca_and_one_more_update():
+    assert documented.certificate_login_edits() == [
+        {"etcd_cert_logins": "prepare", "etcd_ca_trusted": [1, 2], "etcd_ca_signing": 1},
+        {"etcd_ca_signing": 2},
+        {"etcd_ca_trusted": [2]},
+        {"etcd_cert_logins": True},
+    ]
+
+
+def test_the_pairs_rotate_the_ca_as_documented():
+    assert documented.certificate_login_edits()[:3] == [*cert_logins._ROTATION]
+
+
+@pytest.mark.parametrize("heading", ["4. Create the cluster", "Renew your own CA"])
+def test_the_updates_under_a_company_ca(heading):
+    """test_company_ca_recipe.py runs the steps before them."""
+    assert re.search("(?s)< ~/etcd-ca/chain.crt.*etcd-cluster up\n", documented.company_ca(heading))
+
+
+def test_the_policy_of_a_bucket():
+    (statement,) = json.loads(documented.s3_policy("other"))["Statement"]
+    assert "s3:PutObject" in statement["Action"]
+    assert all(each.startswith("arn:aws:s3:::other") for each in statement["Resource"])
+
+
+@pytest.mark.parametrize("program", ["firewall-cmd", "ufw allow"])
+def test_the_rules_of_a_firewall(program):
+    assert re.search("10.0.0.15.*2379.2380", documented.firewall_commands(program, "10.0.0.15"))
+
+
+def test_the_rules_of_fapolicyd():
+    assert documented.fapolicyd() == (
+        [
+            "allow perm=any all : dir=/opt/etcd/versions/",
+            "allow perm=any all : path=/usr/local/sbin/etcd-node",
+        ],
+        "/etc/fapolicyd/rules.d/35-etcd.rules",
+        "systemctl restart fapolicyd",
+    )

@@ -1,0 +1,173 @@
+"""What tests on nodes, and the others that `make test` leaves out, take from the manual.
+
+They read pages only through this module. tests/docs/test_documented.py calls each function, so
+an edit of a page that would break a slow test fails in `make test`.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import yaml
+
+from dev.driver.stack import COMMITTED_SUBNET
+from etcd_component.manual.pages import Page, anchor_of
+from etcd_component.manual.topics import Place
+from tests.live.readme import Step, steps, with_blocks_unindented
+
+TASKS: Final = (
+    "operations/change-a-setting.md#health-check-and-drift",
+    "clients/connect-clients.md",
+    "operations/change-a-setting.md#top",
+    "operations/defrag.md",
+    "operations/backup.md",
+    "emergencies/restore.md#restore-the-newest-backup",
+    "emergencies/restore.md#delete-the-former-data",
+    "monitoring/set-up-monitoring.md",
+    "operations/destroy.md",
+)
+"""The pages and sections whose marked blocks run on the quickstart's cluster, in this order."""
+
+
+def _text(link: str) -> str:
+    """A page below `docs`, a section with its subsections, or with `#top` the opening section."""
+    path, _, anchor = link.partition("#")
+    page = Page(f"docs/{path}")
+    text = page.sections[0].text if anchor == "top" else Place(page, anchor).text
+    assert text, f"docs/{path} has no heading #{anchor}"
+    return with_blocks_unindented(text)
+
+
+def _blocks(link: str, language: str = "shell") -> list[str]:
+    return re.findall(rf"(?ms)^```(?:{language})\n(.*?)^```$", _text(link))
+
+
+def _only(found: Sequence[str]) -> str:
+    assert len(found) == 1, f"expected one match, and found {found}"
+    return found[0]
+
+
+def _inline(link: str, pattern: str) -> str:
+    """The one text in backquotes that begins with the pattern."""
+    return _only(re.findall(f"`({pattern}[^`]*)`", " ".join(_text(link).split())))
+
+
+def _filled(text: str, values: Mapping[str, str]) -> str:
+    for placeholder, value in values.items():
+        assert placeholder in text, f"the manual no longer has {placeholder}"
+        text = text.replace(placeholder, value)
+    return text
+
+
+def _steps_in(subnet: str, text: str) -> list[Step]:
+    return steps(text.replace(COMMITTED_SUBNET, f"{subnet}."))
+
+
+def quickstart_and_tasks(subnet: str) -> list[Step]:
+    """The steps of the README and of `TASKS`, for a subnet such as `10.10.20`."""
+    return _steps_in(subnet, "\n".join(map(_text, ("../README.md", *TASKS))))
+
+
+def drill(subnet: str) -> list[Step]:
+    """The loss of all machines of a lab, and the restore."""
+    return _steps_in(
+        subnet, _text("emergencies/restore.md#a-drill-practise-the-loss-of-all-machines")
+    )
+
+
+def on_a_node() -> list[Step]:
+    """Log in, cure NOSPACE and save a snapshot, with etcdctl alone."""
+    return steps(_text("emergencies/on-call.md#on-a-node-without-pulumi-and-its-state"))
+
+
+def adoption_from_pigsty(subnet: str, directory: str, cluster_id: str) -> list[Step]:
+    """The adoption of this cluster, with Pigsty's files in this directory."""
+    values = {"~/pigsty": directory, "8e9e05c52164694d": cluster_id}
+    return _steps_in(subnet, _filled(_text("move-in/from-pigsty.md"), values))
+
+
+def migration_of_patroni(subnet: str, old: Sequence[int]) -> list[tuple[str, list[Step]]]:
+    """The title and the steps of each stage. `old` has the numbers of the old etcd's nodes."""
+    text = _text("move-in/move-patroni.md#to-a-new-cluster")
+    text = re.sub(r"(?<=10\.10\.10\.)1(\d)", lambda last: str(old[int(last[1])]), text)
+    return [(each.partition("\n")[0], _steps_in(subnet, each)) for each in text.split("\n### ")[1:]]
+
+
+def after_a_refused_replacement() -> list[str]:
+    """The words of the command that repairs the state, without the stack."""
+    (step,) = steps(_text("contributing/guards.md#partial-updates"))
+    return step.command.replace("--stack prod", "").split()
+
+
+def reboot() -> list[str]:
+    """The blocks that check, reboot and wait."""
+    return _blocks("operations/reboot.md#for-each-node")
+
+
+def restore_of_an_older_backup() -> list[str]:
+    """The blocks that list backups, convert a time, edit the inventory and apply the edit."""
+    return _blocks("emergencies/restore.md#restore-yesterdays-backup", "shell|yaml")
+
+
+def full_disk() -> list[str]:
+    """A block for the project, those for the node, and another for the project."""
+    return _blocks("emergencies/full-disk.md", "shell|yaml")
+
+
+def old_patroni_config() -> tuple[str, str]:
+    """The script that reads Patroni's `config` from a backup, and the command that applies it."""
+    link = "emergencies/restore.md#get-an-old-config-on-purpose"
+    return _only(_blocks(link)), _inline(link, "patronictl edit-config")
+
+
+def failsafe_command() -> str:
+    """The command that turns Patroni's failsafe mode on."""
+    return _inline("clients/patroni.md", "patronictl [^`]*failsafe_mode")
+
+
+def client_example(language: str) -> str:
+    """The declaration of the client `tool` in `yaml`, or its program in `sh` or `python`."""
+    return _only(_blocks("clients/connect-clients.md", language))
+
+
+def kubernetes_variables() -> Any:
+    """The inventory's variables for a cluster under Kubernetes."""
+    return yaml.safe_load(_only(_blocks("clients/certificate-logins.md#kubernetes", "yaml")))
+
+
+def certificate_login_edits() -> list[Any]:
+    """The edits that give an existing cluster logins by certificate, one for each update."""
+    blocks = _text("clients/certificate-logins.md#on-an-existing-cluster").split("\n\n")
+    table = _only([block for block in blocks if block.startswith("| step | edit |")])
+    return [
+        yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
+        for cell in re.findall(r"(?m)^\| \d \| (.*?) \|", table)
+    ]
+
+
+def company_ca(heading: str) -> str:
+    """The only block under a heading of the recipe for a company's CA."""
+    return _only(_blocks(f"operations/certificates.md#{anchor_of(heading)}", r"\w+"))
+
+
+def s3_policy(bucket: str) -> str:
+    """The policy for backups in this bucket, as JSON."""
+    policy = _only(_blocks("operations/backup-targets.md#s3-the-policy", "json"))
+    return _filled(policy, {":::backups": f":::{bucket}"})
+
+
+def firewall_commands(program: str, peer: str) -> str:
+    """The block with this program, which opens the ports to the address of a peer."""
+    block = _only([each for each in _blocks("plan/nodes.md#firewalls") if program in each])
+    return _filled(block, {"10.10.10.11": peer})
+
+
+def fapolicyd() -> tuple[list[str], str, str]:
+    """The rules, their file, and the command that loads them."""
+    link = "plan/nodes.md#distributions-and-cloud-images"
+    rules = re.findall(r"(?m)^allow perm=.*", _text(link))
+    return (
+        rules,
+        _inline(link, "/etc/fapolicyd/rules.d/"),
+        _inline(link, r"systemctl \w+ fapolicyd"),
+    )
