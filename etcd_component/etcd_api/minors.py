@@ -28,6 +28,9 @@ class Minor(NamedTuple):
     adoptable_from: str
     """The first release with `/readyz`, by which the gate checks the members that keep running.
 
+    This limit also keeps a rollback from reaching a release before 3.5.7. According to etcd's
+    changelog, a crash can leave members of those with different data, or unable to start.
+
     Source: https://github.com/etcd-io/etcd/pull/17039
     """
 
