@@ -327,8 +327,8 @@ groups:
         annotations:
           summary: "{{ $labels.ins }} is out of space ({{ $value | humanizePercentage }} of its quota): {{ $labels.cls }} refuses writes"
           description: >-
-            The alarm NOSPACE stays active for the whole cluster until it is disarmed, and Patroni cannot renew its
-            leader key. Run `etcd-cluster defrag`.
+            The alarm NOSPACE stays active for the whole cluster until it is disarmed, and Patroni cannot fail over
+            meanwhile. Do not restart Patroni. Run `etcd-cluster defrag`.
           runbook_url: docs/alerts.md#etcdalarmnospace
 
       # Without the alarm's metric (etcd 3.5, or after a restart) DataLoss errors show the alarm.
