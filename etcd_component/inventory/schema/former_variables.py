@@ -43,7 +43,7 @@ def _of_environment(*names: str) -> tuple[str, ...]:
     )
 
 
-_OTHER_NAMES: Final = {
+OTHER_NAMES: Final = {
     "etcd_zone": (
         *("availability_zone", "az", "rack", "rack_id", "failure_domain", "fault_domain"),
         *("node_zone", "placement.availability_zone", "node_labels.topology.kubernetes.io/zone"),
@@ -60,7 +60,7 @@ _OTHER_NAMES: Final = {
 }
 PARAMETER_OF: Final = {
     **{name: f"etcd_{name}" for name in sorted(WITHOUT_PREFIX)},
-    **{path: parameter for parameter, paths in _OTHER_NAMES.items() for path in paths},
+    **{path: parameter for parameter, paths in OTHER_NAMES.items() for path in paths},
 }
 """By variable, or by `VARIABLE.KEY` for an entry of a mapping."""
 
