@@ -15,6 +15,7 @@ from dev.reference import (
     findings_page,
     inventory_page,
     markdown,
+    metrics_page,
     package_schema,
     page,
     project,
@@ -35,6 +36,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs/reference/configuration.md": page.tables(),
         ROOT / "docs/reference/half-done.md": table_page.tables(),
         ROOT / "docs/reference/inventory.md": inventory_page.tables(),
+        ROOT / "docs/reference/metrics.md": metrics_page.tables(),
         ROOT / "docs/reference/status.md": findings_page.tables(),
     }
     pulumi = ROOT / "Pulumi.yaml"

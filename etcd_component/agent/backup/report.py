@@ -95,16 +95,12 @@ def facts(paths: Paths) -> tuple[BackupFacts, ...]:
     )
 
 
-_TARGET_UP = "Whether the last attempt to use the target succeeded."
 _OF_TARGETS = {
-    "taken_timestamp_seconds": ("newest", "When the newest backup was taken; 0: never."),
-    "verified_timestamp_seconds": (
-        "verified",
-        "When the newest backup was taken that was restored successfully; 0: never.",
-    ),
-    "size_bytes": ("size", "Size of the newest backup."),
-    "revision": ("revision", "Revision of the newest backup."),
-    "count": ("count", "How many backups the target holds."),
+    "taken_timestamp_seconds": "newest",
+    "verified_timestamp_seconds": "verified",
+    "size_bytes": "size",
+    "revision": "revision",
+    "count": "count",
 }
 
 
@@ -114,23 +110,20 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     if known is None:
         if has_unreadable_settings(paths):
             # Without any series, no alert would fire.
-            exposition.head("backup_target_up", _TARGET_UP)
+            exposition.head("backup_target_up")
             exposition.sample("backup_target_up", 0, target="unknown")
         return
     settings, record = known
-    for metric, (field, about) in _OF_TARGETS.items():
-        exposition.head(f"backup_{metric}", about)
+    for metric, field in _OF_TARGETS.items():
+        exposition.head(f"backup_{metric}")
         for name, target in record.targets.items():
             exposition.sample(f"backup_{metric}", getattr(target, field), target=name)
-    exposition.head("backup_target_up", _TARGET_UP)
+    exposition.head("backup_target_up")
     for name, target in record.targets.items():
         exposition.sample("backup_target_up", not target.error, target=name)
-    exposition.gauge("backup_interval_seconds", "Time between two backups.", settings.every)
-    about = "Time between two restores; 0: none."
-    exposition.gauge("backup_verify_interval_seconds", about, settings.verify_every)
-    exposition.gauge("backup_failures", "How many runs in a row have failed.", record.failures)
-    about = "How long the last backup of this member took."
-    exposition.gauge("backup_duration_seconds", about, record.seconds)
+    exposition.gauge("backup_interval_seconds", settings.every)
+    exposition.gauge("backup_verify_interval_seconds", settings.verify_every)
+    exposition.gauge("backup_failures", record.failures)
+    exposition.gauge("backup_duration_seconds", record.seconds)
     with contextlib.suppress(OSError):
-        about = "Free space of the file system where backups are prepared."
-        exposition.gauge("backup_free_bytes", about, shutil.disk_usage(paths.snapshots).free)
+        exposition.gauge("backup_free_bytes", shutil.disk_usage(paths.snapshots).free)

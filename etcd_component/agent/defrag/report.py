@@ -55,11 +55,8 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     record = Record.load(paths)
     # New settings restart the wait, unless a wrong clock has dated them.
     checked = record.checked if is_ahead(installed, time.time()) else max(record.checked, installed)
-    for name, about, value in (
-        ("finished_timestamp_seconds", "When the last one ended; 0: never.", record.finished),
-        ("reclaimed_bytes", "What the last defragmentation reclaimed.", record.reclaimed),
-        ("duration_seconds", "How long the last defragmentation took.", record.seconds),
-        ("checked_timestamp_seconds", "When the timer last applied its rule.", checked),
-        ("failures", "How many runs in a row have left work undone.", record.failures),
-    ):
-        exposition.gauge(f"defrag_{name}", about, value)
+    exposition.gauge("defrag_finished_timestamp_seconds", record.finished)
+    exposition.gauge("defrag_reclaimed_bytes", record.reclaimed)
+    exposition.gauge("defrag_duration_seconds", record.seconds)
+    exposition.gauge("defrag_checked_timestamp_seconds", checked)
+    exposition.gauge("defrag_failures", record.failures)

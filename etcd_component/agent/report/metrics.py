@@ -61,56 +61,31 @@ def collect(instance: Instance) -> str:
     client = Client(paths.pki, SHORT)
     address = urlsplit(instance.client_url).hostname or ""
     exposition = Exposition(labels(cls=paths.cluster, ins=instance.name, ip=address))
-    exposition.gauge(
-        "info",
-        "The version of etcd that is installed on the node.",
-        1,
-        version=software.linked_version(paths) or "none",
-    )
-    exposition.gauge(
-        "membership",
-        "State of the instance in its cluster: not-joined, joining, joined, lost or removed.",
-        1,
-        state=peers.stage_in_cluster(instance, state, client, unit),
-    )
-    exposition.gauge("unit_active", "Whether the unit of etcd is active.", unit.is_active)
-    exposition.gauge(
-        "unit_restarts", "How often systemd has restarted etcd automatically.", unit.restarts
-    )
-    exposition.gauge(
-        "restart_pending",
-        "Whether etcd runs with outdated files and needs a restart.",
-        unit.is_active and not start.is_up_to_date(paths, state),
-    )
+    exposition.gauge("info", 1, version=software.linked_version(paths) or "none")
+    exposition.gauge("membership", 1, state=peers.stage_in_cluster(instance, state, client, unit))
+    exposition.gauge("unit_active", unit.is_active)
+    exposition.gauge("unit_restarts", unit.restarts)
+    exposition.gauge("restart_pending", unit.is_active and not start.is_up_to_date(paths, state))
     exposition.gauge(
         "files_changed_by_hand",
-        "Whether installed files were changed by hand; also 1 during a version change.",
         not config_file.is_composed(paths, state) or bool(drift.changed_files(paths)),
     )
     members = client.members_or_none(instance.peer_url)
     if members is not None:
-        exposition.gauge(
-            "members", "Number of members in the member list of this node.", len(members)
-        )
+        exposition.gauge("members", len(members))
     _add_certificates(exposition, paths)
     with contextlib.suppress(OSError):
         disk = shutil.disk_usage(instance.data)
-        exposition.gauge("data_size_bytes", "Size of the file system with the data.", disk.total)
-        exposition.gauge(
-            "data_free_bytes", "Free space on the file system with the data.", disk.free
-        )
+        exposition.gauge("data_size_bytes", disk.total)
+        exposition.gauge("data_free_bytes", disk.free)
     report.add_metrics(exposition, paths)
     _add_backup_room(exposition, instance)
     defrag_report.add_metrics(exposition, paths)
     synchronized = _clock_is_synchronized(paths)
     if synchronized is not None:
-        exposition.gauge(
-            "clock_synchronized", "Whether the clock of the node is synchronized.", synchronized
-        )
+        exposition.gauge("clock_synchronized", synchronized)
     # This must be the last line: the listener takes the labels from it.
-    exposition.gauge(
-        "written_timestamp_seconds", "When these metrics were saved.", int(time.time())
-    )
+    exposition.gauge("written_timestamp_seconds", int(time.time()))
     return exposition.text
 
 
@@ -118,17 +93,17 @@ def _add_backup_room(exposition: Exposition, instance: Instance) -> None:
     local = [(disk, disk.backups) for disk in disks.of_instance(instance) if disk.backups]
     if not local:
         return
-    exposition.head("backup_room_bytes", "How much of a local disk the backups may take.")
+    exposition.head("backup_room_bytes")
     for disk, _ in local:
         exposition.sample("backup_room_bytes", disk.backup_room, mount=disk.mount)
-    exposition.head("backup_planned_bytes", "What the backups there take with the full retention.")
+    exposition.head("backup_planned_bytes")
     for disk, backups in local:
         exposition.sample("backup_planned_bytes", backups.planned, mount=disk.mount)
 
 
 def _add_certificates(exposition: Exposition, paths: Paths) -> None:
     name = "certificate_not_after_timestamp_seconds"
-    exposition.head(name, "Expiry date of the member's certificate and of the CAs that it trusts.")
+    exposition.head(name)
     for _, end in certificates.ends(paths.pki / "server.crt"):
         exposition.sample(name, end, certificate="server")
     for number, end in certificates.ends(paths.pki / "ca.crt"):

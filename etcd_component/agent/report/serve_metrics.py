@@ -51,7 +51,7 @@ def response(saved: str, now: float) -> bytes:
     status, body = "503 Service Unavailable", "\n"
     if last.startswith(_LAST) and "}" in last:
         clock = Exposition(last[len(_LAST) : last.rindex("}")])
-        clock.gauge("time_seconds", "The current clock of the node.", round(now, 3))
+        clock.gauge("time_seconds", round(now, 3))
         status, body = "200 OK", saved + clock.text
     content = body.encode()
     head = (

@@ -1,6 +1,8 @@
-"""The text format of Prometheus. This module imports nothing, to keep `answer` fast."""
+"""The text format of Prometheus. This module imports no library, to keep a scrape fast."""
 
 from __future__ import annotations
+
+from etcd_component.agent.system.gauges import HELP, PREFIX
 
 
 def saved_file(cluster: str) -> str:
@@ -16,20 +18,20 @@ class Exposition:
         self._common = common
         self.text = ""
 
-    def gauge(self, name: str, about: str, value: float, **more: str) -> None:
+    def gauge(self, name: str, value: float, **more: str) -> None:
         """Add a gauge with one sample; `more` are additional labels."""
-        self.head(name, about)
+        self.head(name)
         self.sample(name, value, **more)
 
-    def head(self, name: str, about: str) -> None:
-        """Add the HELP and TYPE lines of a gauge."""
-        self.text += f"# HELP etcd_node_{name} {about}\n# TYPE etcd_node_{name} gauge\n"
+    def head(self, name: str) -> None:
+        """Add the HELP and TYPE lines of a gauge, which `gauges.HELP` must list."""
+        self.text += f"# HELP {PREFIX}{name} {HELP[name]}\n# TYPE {PREFIX}{name} gauge\n"
 
     def sample(self, name: str, value: float, **more: str) -> None:
         """Add a sample."""
         joined = f"{self._common},{labels(**more)}" if more else self._common
         number = int(value) if value == int(value) else value
-        self.text += f"etcd_node_{name}{{{joined}}} {number}\n"
+        self.text += f"{PREFIX}{name}{{{joined}}} {number}\n"
 
 
 def labels(**pairs: str) -> str:

@@ -24,10 +24,10 @@ SAVED = (
 
 def test_gauge_appends_its_labels_to_the_common_labels() -> None:
     result = Exposition(COMMON)
-    result.gauge("info", "The release.", True, version='a"b\\c\nd')
+    result.gauge("info", True, version='a"b\\c\nd')
     result.sample("info", 1.5)
     assert result.text.splitlines() == [
-        "# HELP etcd_node_info The release.",
+        "# HELP etcd_node_info Always 1. The label `version` is the installed release of etcd.",
         "# TYPE etcd_node_info gauge",
         'etcd_node_info{cls="etcd",ins="etcd-1",ip="10.0.0.1",version="a\\"b\\\\c\\nd"} 1',
         'etcd_node_info{cls="etcd",ins="etcd-1",ip="10.0.0.1"} 1.5',
