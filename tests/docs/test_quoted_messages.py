@@ -51,17 +51,18 @@ def strings(source: str) -> list[str]:
 
 
 @functools.cache
-def printable() -> str:
-    """Return all texts of the product. The search of the manual only repeats the pages."""
+def printable() -> list[str]:
+    """Return the texts of each module. The search of the manual only repeats the pages."""
     package = ROOT / "etcd_component"
     modules = {*package.rglob("*.py")} - {*package.glob("manual/*.py")}
-    texts = [text for file in modules for text in strings(file.read_text())]
-    return re.sub(r"\{(etcd_\w+)\}", r"\1", "\n".join(texts))
+    texts = ("\n".join(strings(file.read_text())) for file in modules)
+    return [re.sub(r"\{(etcd_\w+)\}", r"\1", text) for text in texts]
 
 
 def is_known(quote: str) -> bool:
     parts = VALUE.split(LISTS["composed"].get(quote, quote))
-    return quote in FOREIGN or all(part.strip() in printable() for part in parts)
+    in_one_module = (all(part.strip() in text for part in parts) for text in printable())
+    return quote in FOREIGN or any(in_one_module)
 
 
 @pytest.mark.parametrize("page", CURRENT, ids=lambda page: str(page.relative_to(ROOT)))
