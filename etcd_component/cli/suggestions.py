@@ -11,10 +11,10 @@ TASKS: Final = {
     "versions": ("change etcd's version", "upgrade downgrade"),
     "members": ("add or remove a member", "add remove rm scale join leave member promote learner"),
     "dead-machine": ("replace a machine", "replace rejoin"),
-    "new-addresses": ("change an address", "move address"),
+    "members/new-addresses": ("change an address", "move address"),
     "certificates": ("renew certificates or rotate the CA", "renew rotate cert certificate ca"),
-    "revoke-access": ("revoke a client's access", "revoke"),
-    "users-and-roles": ("manage users, roles or passwords", "user role grant auth password passwd"),
+    "access/revoke-a-clients-access": ("revoke a client's access", "revoke"),
+    "access": ("manage users, roles or passwords", "user role grant auth password passwd"),
     "change-a-setting": ("change a setting", "config configure set edit"),
     "adoption": ("adopt a running cluster", "adopt import"),
 }
@@ -60,7 +60,8 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
         )
         by_word |= dict.fromkeys(tried.split(), text)
     # `restart` and `reboot` are no misspelt `restore`.
-    by_word |= {each: f"See `etcd-cluster help {each}`." for each in ("restart", "reboot", "logs")}
+    by_word |= dict.fromkeys(("restart", "reboot"), "See `etcd-cluster help reboot`.")
+    by_word["logs"] = "See `etcd-cluster help set-up-monitoring/logs`."
     name = typed.lower()
     parts = (part for part in (name, *name.split("-")) if part in by_word)
     meant = name if name in by_word else closest(name, commands) or _nearest(name, by_word)

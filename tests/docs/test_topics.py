@@ -5,6 +5,7 @@ import re
 import pytest
 
 from etcd_component.cli.arguments import COMMANDS
+from etcd_component.cli.suggestions import TASKS
 from etcd_component.manual import index, pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
 from tests.docs.pages import sources, strings
@@ -36,6 +37,11 @@ def test_every_topic_that_a_message_or_a_page_names_opens():
     named = set(re.findall(r"`etcd-cluster help ([a-z][^`\s]*)`", texts)) - COMMANDS.keys()
     assert "certificates" in named
     assert [topic for topic in named if not opens(topic)] == []
+
+
+def test_messages_name_present_topics():
+    named = {*re.findall(r"etcd-cluster\s+help\s+([a-z][\w/-]*)", sources()), *TASKS}
+    assert [each for each in named if not opens(each) or topics.find(each).topic != each] == []
 
 
 @pytest.mark.parametrize("page", pages.by_path().values(), ids=pages.by_path())

@@ -150,7 +150,7 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
     for hidden in hidden_data.look(instance.data):
         put(
             f"disk        {hidden.mount} hides another {hidden.directory}; see"
-            " `etcd-cluster help disks`"
+            " `etcd-cluster help nodes/data-under-a-mount`"
         )
     return not missing
 

@@ -25,7 +25,10 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
             f" can form A SECOND CLUSTER with the former data. {' '.join(effects)}"
         )
         remedy = by_hand(Action.OTHER, _ADVICE)
-        remedy += ". To forget a machine that is wiped, see `etcd-cluster help fencing`"
+        remedy += (
+            ". To forget a machine that is wiped, see"
+            " `etcd-cluster help restore/forget-a-machine-that-is-wiped`"
+        )
         yield Problem("", text, remedy, is_warning=True, separator=" ")
 
 

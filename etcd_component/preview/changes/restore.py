@@ -140,5 +140,6 @@ def fence_warnings(restore: RestorePlan) -> Iterator[str]:
     if lost := located(restore.to_fence):
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
-            " clients, or they may serve the former data (`etcd-cluster help fencing`)"
+            " clients, or they may serve the former data"
+            " (`etcd-cluster help restore/fencing-after-a-restore`)"
         )

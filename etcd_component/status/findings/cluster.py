@@ -78,7 +78,7 @@ _CHECK_LOGIN = Remedy(
     "",
     look=Manual(
         Action.LOOK,
-        "if etcd rejects root's password, follow `etcd-cluster help users-and-roles/if-it-is-lost`;"
+        "if etcd rejects root's password, follow `etcd-cluster help access/if-it-is-lost`;"
         " otherwise the cause is unknown, so read etcd's journal on the leader",
     ),
 )

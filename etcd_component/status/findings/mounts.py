@@ -56,6 +56,9 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
         "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then {keep}",
         move=Command(f"unshare --mount sh -c {shlex.quote(script)}", row.name),
         copy=copy,
-        keep=Manual(Action.DECIDE, "decide which data to keep (see `etcd-cluster help disks`)"),
+        keep=Manual(
+            Action.DECIDE,
+            "decide which data to keep (see `etcd-cluster help nodes/data-under-a-mount`)",
+        ),
     )
     return Finding(HIDDEN_DATA, problem, remedy, row.name, note=data.is_same_member)

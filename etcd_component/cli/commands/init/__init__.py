@@ -217,8 +217,8 @@ def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
 
 def _missing_nodes(blueprint: Blueprint) -> str:
     return (
-        "If you have an etcd already, go on with `etcd-cluster help empty-project`. For a new"
-        f" cluster, write your machines' addresses into {blueprint.file_of_nodes}."
+        "If you have an etcd already, go on with `etcd-cluster help new-project/an-empty-project`."
+        f" For a new cluster, write your machines' addresses into {blueprint.file_of_nodes}."
     )
 
 

@@ -182,7 +182,7 @@ def test_flags_answer_every_question_of_a_script(desk, capsys):
 @pytest.mark.parametrize("flags", ["", "--files-only"])
 def test_a_project_without_nodes_names_the_way_for_a_running_etcd(desk, flags, capsys):
     assert desk.init(*([] if flags else [""]), nodes="", flags=flags) == 0
-    assert "`etcd-cluster help empty-project`" in capsys.readouterr().out
+    assert "`etcd-cluster help new-project/an-empty-project`" in capsys.readouterr().out
 
 
 def test_the_example_addresses_get_no_stack_and_no_connection(desk):
