@@ -5,7 +5,7 @@ from pathlib import Path
 from etcd_component.manual import pages
 
 project = html_title = "etcd with Pulumi"
-extensions = ["myst_parser", "dev.site.links", "dev.site.navigation"]
+extensions = ["myst_parser", "dev.site.keywords", "dev.site.links", "dev.site.navigation"]
 root_doc = "README"
 include_patterns = [*pages.GENERAL, "docs/**.md"]
 exclude_patterns = [".*", "build", "**/node_modules"]

@@ -15,13 +15,15 @@ from etcd_component.manual.topics import Place
 
 _SYNONYM: Final = 0.7
 """What a synonym counts, if the word itself counts 1."""
+_RAREST: Final = 3.5
+"""The most that a word weighs, so that an incidental rare one does not outweigh the subject."""
 _LEAST_SHARE: Final = 0.4
 """A section with less of the question is no answer."""
 _REFERENCE: Final = 0.65
 """What a page counts that describes no task."""
 _ALERTS: Final = 0.8
 """Likewise for the runbooks, which mostly link to a task."""
-_HITS_OF_A_PAGE: Final = 2
+_HITS_OF_A_PAGE: Final = 3
 
 
 @dataclass(frozen=True)
@@ -43,7 +45,7 @@ class _Question:
         for term in terms:
             having = sum(_match(term, entry.counts) for entry in entries)
             # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
-            rarity[term] = math.log(1 + len(entries) / having) if having else 2
+            rarity[term] = min(math.log(1 + len(entries) / having), _RAREST) if having else 1
         self.weights = {term: each / sum(rarity.values()) for term, each in rarity.items()}
         self.related = {*terms}.union(*map(words.synonyms, terms))
 

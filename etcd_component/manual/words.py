@@ -8,6 +8,7 @@ _FILLERS: Final = re.compile(
     r"a|an|and|any|are|as|at|be|been|but|by|can|could|did|do|does|for|from|get|gets|got|has|have"
     r"|how|i|if|in|into|is|it|its|keeps|me|my|of|on|or|our|please|s|should|that|the|there|this|to"
     r"|use|using|want|was|we|were|what|when|where|which|why|will|with|would|you|your"
+    r"|about|also|completely|go|goes|just|properly|really|safely|so|some|too|very|went"
 )
 _SPELLINGS: Final = {
     r"can['\u2019]?t|cannot|unable|\w+n['\u2019]t|wont": "not",
@@ -34,6 +35,9 @@ _SPELLINGS: Final = {
     r"defragment\w*": "defrag",
     r"los[es]s?|losing": "lost",
     r"failures?": "fail",
+    r"accidental(?:ly)?": "mistake",
+    r"fail(?:ing|ed|s)? over": "failover",
+    r"verification": "verify",
     r"renewal": "renew",
     r"removal": "remove",
 }
@@ -79,7 +83,7 @@ SYNONYMS: Final = (
     "authentication rbac login",
     "password credentials",
     "memory ram oom",
-    "disk ssd storage volume",
+    "disk ssd storage volume partition",
     "os distribution",
     "bastion jump proxyjump",
     "schedule cron timer periodic automatic",
@@ -90,6 +94,13 @@ SYNONYMS: Final = (
     "stuck hangs waits",
     "interrupted aborted cancelled killed",
     "frequent often flapping",
+    "reinstall reprovision rebuild reimage",
+    "several multiple many",
+    "single one 1",
+    "two 2",
+    "three 3",
+    "five 5",
+    "difference skew drift",
     "not no never",
 )
 """Groups of words that a reader may type for one another."""

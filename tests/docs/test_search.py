@@ -46,6 +46,20 @@ FIRST = {
     "scale up etcd": "members",
     "change node ip": "members",
     "certs expired": "certificates",
+    "member has already been bootstrapped": "troubleshooting dead-machine",
+    "reprovision a machine": "dead-machine members",
+    "one etcd for multiple patroni clusters": "patroni sizing",
+    "two datacenters": "sizing",
+    "single node to three nodes": "members",
+    "certificate signed by unknown authority": "troubleshooting",
+    "forgot root password": "access",
+    "accidentally deleted keys": "restore",
+    "increase quota-backend-bytes": "defrag",
+    "add SAN to certificate": "certificates configuration",
+    "postgres went read-only": "on-call troubleshooting",
+    "power outage all nodes": "reboot on-call",
+    "ssh jump host": "nodes state new-project closed-networks",
+    "remove etcd completely": "destroy",
 }
 """By each question, the pages of which one must come first."""
 
@@ -65,6 +79,13 @@ def answers(question, sections):
 @pytest.mark.parametrize("question", FIRST)
 def test_the_answer_comes_first(question, sections):
     assert answers(question, sections)[0] in FIRST[question].split()
+
+
+def test_the_name_of_an_alert_finds_its_runbook(sections):
+    alerts = [each for each in sections if each.place.topic.startswith("alerts/etcd")]
+    assert alerts
+    for alert in alerts:
+        assert search(alert.names[0].text, sections)[0].place == alert.place
 
 
 def test_the_changelog_and_the_pages_for_contributors_are_not_searched(sections):

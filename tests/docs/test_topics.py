@@ -8,6 +8,7 @@ from etcd_component.cli.arguments import COMMANDS
 from etcd_component.cli.suggestions import TASKS
 from etcd_component.manual import index, pages, plain_text, topics
 from etcd_component.manual.pages import ROOT
+from etcd_component.manual.search import definitions
 from tests.docs.pages import sources, strings
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
@@ -36,7 +37,7 @@ def test_every_topic_that_a_message_or_a_page_names_opens():
     texts = sources() + "".join(page.text for page in pages.by_path().values())
     named = set(re.findall(r"`etcd-cluster help ([a-z][^`\s]*)`", texts)) - COMMANDS.keys()
     assert "certificates" in named
-    assert [topic for topic in named if not opens(topic)] == []
+    assert [topic for topic in named if not opens(topic) and not definitions(topic)] == []
 
 
 def test_messages_name_present_topics():

@@ -74,8 +74,29 @@ def test_a_search_for_the_error_of_a_full_database_leads_to_the_cure(tab, site, 
     tab.keyboard.press("Enter")
     tab.locator("ul.search a").first.click()
     tab.wait_for_url(re.compile("/docs/"))
-    assert "/docs/operations/defrag.html" in tab.url
-    assert "etcd-cluster defrag" in tab.locator("article").inner_text()
+    assert "/troubleshooting.html#database-space-exceeded" in tab.url
+    assert "etcd-cluster defrag" in tab.locator(":target").inner_text()
+
+
+@pytest.mark.parametrize(
+    ("question", "topic"),
+    [
+        ("company CA", "certificates"),
+        ("corporate pki", "certificates"),
+        ("Patroni cannot reach etcd", "troubleshooting"),
+        ("etcd is slow", "troubleshooting"),
+        ("connection refused", "troubleshooting"),
+        ("air gapped", "closed-networks"),
+        ("offline install", "closed-networks"),
+        ("no quorum", "on-call"),
+    ],
+)
+def test_a_search_has_the_answer_first_and_only_pages_for_operators(tab, question, topic):
+    tab.goto(f"search.html?q={question}")
+    tab.get_by_role("heading", name="Search Results").wait_for()
+    found = tab.locator("ul.search a").evaluate_all("links => links.map(link => link.pathname)")
+    assert found[0].endswith(f"/{topic}.html")
+    assert [path for path in found if re.search("(?i)changelog|contributing", path)] == []
 
 
 def test_the_menu_of_a_phone_has_every_page_in_the_order_of_the_index(tab):

@@ -84,11 +84,11 @@ def _results(typed: str, width: int) -> str:
             f"the manual has nothing about {typed!r}.\n{advice}\n"
             "`etcd-cluster help` lists the topics."
         )
+    rows = [render(table, page, width) for page, table in definitions(typed)]
     anchor = pages.anchor_of(typed)
-    if [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
+    if not rows and [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
         # The reader has typed the heading of the best section.
         return _page(hits[0].place, typed, width)
-    rows = (render(table, page, width) for page, table in definitions(typed))
     sections = (
         f"{fill(hit.title, width)}\n"
         f"{fill(textwrap.shorten(hit.passage, 2 * width - 30), width, '  ', '  ')}\n"

@@ -217,7 +217,7 @@ def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
 
 def _missing_nodes(blueprint: Blueprint) -> str:
     return (
-        "If you have an etcd already, go on with `etcd-cluster help new-project/an-empty-project`."
+        "If you have an etcd, see `etcd-cluster help new-project/an-empty-project`."
         f" For a new cluster, write your machines' addresses into {blueprint.file_of_nodes}."
     )
 
