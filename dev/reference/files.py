@@ -32,6 +32,7 @@ def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     tables = {
         ROOT / "docs/operations/versions.md": faults_page.tables(),
+        ROOT / "docs/reference/client-effects.md": clients_page.tables(),
         ROOT / "docs/reference/command-line.md": commands_page.tables(),
         ROOT / "docs/reference/configuration.md": page.tables(),
         ROOT / "docs/reference/half-done.md": table_page.tables(),
@@ -40,7 +41,6 @@ def generated() -> dict[Path, str]:
         ROOT / "docs/reference/status.md": findings_page.tables(),
     }
     pulumi = ROOT / "Pulumi.yaml"
-    clients = ROOT / "docs/reference/client-effects.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component/resources/components/args.py": argument_classes.text(),
@@ -48,7 +48,6 @@ def generated() -> dict[Path, str]:
             file: markdown.with_tables(file.read_text(encoding="utf-8"), by_marker)
             for file, by_marker in tables.items()
         },
-        clients: clients_page.with_table(clients.read_text(encoding="utf-8")),
         pulumi: project.with_settings(pulumi.read_text(encoding="utf-8")),
         ROOT / "stacks" / "Pulumi.example.yaml.txt": example_stack.text(),
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),

@@ -11,8 +11,6 @@ _HALF_DONE = {Stage.PRESENT, Stage.IRREVERSIBLE}
 _TERMS = {Operation.MOVE: "change of address", Operation.REVERT: "revert"}
 """The manual's terms for nouns that are ambiguous outside a message."""
 _ROLLOUT = "any rollout"
-_USUAL_REMEDY = "undo this edit, run `pulumi up`, and then repeat it"
-"""The page has these steps once."""
 _WHEN = {
     Stage.BEGINNING: "",
     Stage.SAME_UPDATE: ", also a half-done one",
@@ -27,7 +25,7 @@ def tables() -> dict[str, str]:
     others = [row for row in ROWS if row not in (*troubles, *taken_back)]
     waiting = [row for row in others if _HALF_DONE.intersection(row.stages)]
     unless = "unless the update also has"
-    refusal = ("rule", "while", "these are refused", unless, "remedy")
+    refusal = ("rule", "while", "these are refused", unless)
     terms = {
         _ROLLOUT: ", ".join(each.noun for each in ROLLING),
         "upgrade, downgrade": "a change of etcd's minor version, as from 3.6 to 3.7",
@@ -44,8 +42,7 @@ def tables() -> dict[str, str]:
 
 
 def _refusal(row: Row) -> tuple[str, ...]:
-    remedy = "; or ".join(row.ways).replace(_USUAL_REMEDY, "[finish it](#finish-the-update)")
-    return f"`{row.name}`", row.reason, _nouns(row.operations), _nouns(row.unless), remedy
+    return f"`{row.name}`", row.reason, _nouns(row.operations), _nouns(row.unless)
 
 
 def _pair(row: Row, when: str = "") -> tuple[str, ...]:
