@@ -21,8 +21,7 @@ DISK_FULL = FindingType(
     "disk-full",
     Section.DISKS,
     "The data disk has less than 64 MiB free, 128 MiB if etcd is down, or fewer than 8 inodes."
-    " The message lists our files on it. [Free space](../emergencies/full-disk.md), and the member"
-    " returns with its data. Until then, the findings that a full disk causes are left out.",
+    " [Free space](../emergencies/full-disk.md), and the member returns with its data.",
     traits=Trait.OUTAGE | Trait.DISK_FAILURE,
     hidden_by=Condition.MISSING_MOUNT,
 )

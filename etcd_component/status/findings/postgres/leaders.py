@@ -22,8 +22,7 @@ SILENT = FindingType(
 NO_MEMBERS = FindingType(
     "scope-no-members",
     Section.POSTGRES,
-    "The keys of all members have expired. A retired scope looks the same, so the finding also has"
-    " the command that deletes its keys.",
+    "The keys of all members have expired. A retired scope looks the same.",
     traits=Trait.OUTAGE,
     urgency=Urgency.UNEXPLAINED_OUTAGE,
 )
