@@ -103,7 +103,7 @@ test-all: ## all tests but test-vm, test-pairs and test-guards; test-rest: those
 test-feature: ## all tests on nodes of FEATURE=restore; without a name, it lists the features
 	@dev/test feature "$$FEATURE"
 
-test-vm: ## power cuts on a virtual machine under QEMU (root); no other target includes it
+test-vm: ## power cuts, SELinux, fapolicyd and arm64 under QEMU (root); no other target includes it
 	@dev/test vm
 
 test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1

@@ -79,16 +79,17 @@ def architecture() -> str:
     return _ARCHITECTURES[machine]
 
 
-def archive_name(version: str) -> str:
-    """File name of the archive of `version` (such as 3.6.16) for this host."""
-    return f"etcd-v{version}-linux-{architecture()}.tar.gz"
+def archive_name(version: str, arch: str = "") -> str:
+    """File name of the archive of `version` (such as 3.6.16), by default for this host."""
+    return f"etcd-v{version}-linux-{arch or architecture()}.tar.gz"
 
 
-def ensure(version: str, say: Callable[[str], None]) -> Path:
+def ensure(version: str, say: Callable[[str], None], arch: str = "") -> Path:
     """Return the directory with the archive of `version` and its SHA256SUMS; build them if need be.
 
-    Raises LabError when there is no Go, or the build fails.
+    `arch` defaults to this host's. Raises LabError when there is no Go, or the build fails.
     """
+    arch = arch or architecture()
     modules = _MODULES / version
     recipe = hashlib.sha256(_RECIPE.encode())
     for name in ("go.mod", "go.sum"):
@@ -97,13 +98,13 @@ def ensure(version: str, say: Callable[[str], None]) -> Path:
     def build(target: Path) -> None:
         say(f"etcd {version}: building from its Go modules (once, takes about 30 s)")
         with tempfile.TemporaryDirectory(prefix="etcd-lab-build-") as scratch:
-            _compile(version, modules, Path(scratch))
-            _pack(version, Path(scratch), target)
+            _compile(version, modules, Path(scratch), arch)
+            _pack(version, Path(scratch), target, arch)
 
-    return cache.cached(f"etcd/v{version}-linux-{architecture()}-{recipe.hexdigest()[:12]}", build)
+    return cache.cached(f"etcd/v{version}-linux-{arch}-{recipe.hexdigest()[:12]}", build)
 
 
-def _compile(version: str, modules: Path, target: Path) -> None:
+def _compile(version: str, modules: Path, target: Path, arch: str) -> None:
     if shutil.which("go") is None:
         message = (
             "Go is not installed, so etcd cannot be built: install a current Go and put it in PATH."
@@ -117,17 +118,19 @@ def _compile(version: str, modules: Path, target: Path) -> None:
                 *("-o", str(target / program), package),
             ],
             cwd=modules,
-            extra_environment=GO_ENVIRONMENT,
+            extra_environment=GO_ENVIRONMENT | {"GOARCH": arch},
         )
+    if arch != architecture():
+        return
     output = run([str(target / "etcd"), "--version"])
     if f"etcd Version: {version}\n" not in output:
         message = f"the etcd built for {version} reports {output.splitlines()[0]!r}: see {modules}."
         raise LabError(message)
 
 
-def _pack(version: str, built: Path, target: Path) -> None:
+def _pack(version: str, built: Path, target: Path, arch: str = "") -> None:
     """Pack reproducibly: the same programs give the same bytes at any time and for any user."""
-    name = archive_name(version)
+    name = archive_name(version, arch)
     directory = name.removesuffix(".tar.gz")
     with (
         (target / name).open("wb") as file,

@@ -7,23 +7,23 @@ import functools
 import http.server
 import json
 import os
+import shutil
 import subprocess
 import threading
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import cache, check, releases
+from dev.lab import Lab, archive, cache, check, releases, site
 from dev.lab.errors import LabError
 from dev.lab.shell import attempt, run
-from dev.vm import image
+from dev.vm import amd64, arm64, image
 from dev.vm.image import ADDRESS, HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 VERSION = releases.VERSIONS[0]
-_QEMU = "qemu-system-x86_64"
 _TAP = "etcd-vm"
 _KVM = Path("/dev/kvm")
 _BOOT_SECONDS = 600
@@ -31,17 +31,24 @@ _KVM_TRIAL_SECONDS = 90
 """A boot with a KVM that works takes a fraction of this."""
 _MIRROR_PORT = 8080
 # With random addresses, an emulator translates the code of each new process again.
-_KERNEL_OPTIONS = "root=/dev/vda console=ttyS0 quiet panic=-1 mitigations=off norandmaps"
-_PACKAGES = {_QEMU: "qemu-system-x86", "mke2fs": "e2fsprogs", "setpriv": "util-linux"}
+_KERNEL_OPTIONS = "root=/dev/vda quiet panic=-1 mitigations=off norandmaps"
+_PACKAGES = {"mke2fs": "e2fsprogs", "setpriv": "util-linux"}
 
 
 class Machine:
-    """One node, whose only network is a link to this machine. Its disk is in `home`."""
+    """One node under QEMU. Its disk is in `home`, and `options` are for its kernel."""
 
-    def __init__(self, home: Path, system: image.Image) -> None:
+    def __init__(
+        self, home: Path, system: image.System, files: image.Image, address: str, options: str
+    ) -> None:
         self.home = home
+        self.address = address
         self.site_file = home / "site.yaml"
-        self._image = system
+        self.known_hosts = home / "known_hosts"
+        self.known_hosts.write_text(f"{address} {files.host_key.read_text()}")
+        self._system = system
+        self._image = files
+        self._options = f"{_KERNEL_OPTIONS} console={system.console} {options}"
         self._qemu: subprocess.Popen[bytes] | None = None
         self._accelerator = "tcg"
 
@@ -50,7 +57,7 @@ class Machine:
 
         Inside another virtual machine, /dev/kvm may exist although guests fail or hang with it.
         """
-        if os.access(_KVM, os.R_OK | os.W_OK):
+        if self._system is amd64.SYSTEM and os.access(_KVM, os.R_OK | os.W_OK):
             self._accelerator = "kvm"
             self._copy_disk()
             try:
@@ -69,26 +76,36 @@ class Machine:
         run(["cp", "--sparse=always", "--reflink=auto", str(self._image.disk), str(disk)])
 
     def boot(self, seconds: float = _BOOT_SECONDS) -> None:
-        """Start it, and wait until it accepts a login and its firewall is up. Raises LabError."""
+        """Start it, and wait until it accepts a login and has booted. Raises LabError."""
         console = self.home / "console.log"
         command = [
-            *("setpriv", "--pdeathsig", "KILL", _QEMU, "-accel", self._accelerator, "-m", "2048"),
+            *("setpriv", "--pdeathsig", "KILL", *self._system.qemu),
+            *("-accel", self._accelerator, "-m", "2048"),
             *("-nodefaults", "-display", "none", "-serial", "stdio", "-no-reboot"),
             *("-kernel", str(self._image.kernel), "-initrd", str(self._image.initrd)),
-            *("-append", _KERNEL_OPTIONS),
+            *("-append", self._options),
             # The page cache of the host outlives QEMU, so it stands for the disk.
             *("-drive", f"file={self.home / 'disk'},format=raw,if=virtio,cache=unsafe"),
-            *("-nic", f"tap,ifname={_TAP},script=no,downscript=no,model=virtio-net-pci"),
+            *("-netdev", f"tap,id=link,ifname={_TAP},script=no,downscript=no"),
+            *("-device", "virtio-net-pci,netdev=link,romfile="),
             *("-device", "virtio-rng-pci"),
         ]
         with console.open("ab") as log:
             self._qemu = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         deadline = time.monotonic() + seconds
-        while attempt(self.ssh(), stdin="systemctl is-active ufw").returncode != 0:
+        has_booted = f"systemctl is-active {self._system.awaited_unit}"
+        while attempt(self.ssh(), stdin=has_booted).returncode != 0:
             if self._qemu.poll() is not None or time.monotonic() > deadline:
                 end = console.read_text(errors="replace")[-3000:]
                 raise LabError(f"the virtual machine does not boot; its console:\n{end}")
             time.sleep(1)
+
+    def reboot(self) -> None:
+        """Shut it down in order, and boot. Raises LabError."""
+        attempt(self.ssh(), stdin="systemctl start --no-block reboot.target")
+        if self._qemu:
+            self._qemu.wait(_BOOT_SECONDS)
+        self.boot()
 
     def cut_power(self) -> None:
         """Kill QEMU. Whatever the guest has not flushed to its disk is lost."""
@@ -101,8 +118,8 @@ class Machine:
         options = ("BatchMode=yes", "ConnectTimeout=60", "KexAlgorithms=curve25519-sha256")
         return [
             *("ssh", "-F", "/dev/null", "-i", str(self._image.private_key)),
-            *(f"-o{each}" for each in (*options, f"UserKnownHostsFile={self._image.known_hosts}")),
-            *(f"admin@{ADDRESS}", "sudo", "sh", "-e"),
+            *(f"-o{each}" for each in (*options, f"UserKnownHostsFile={self.known_hosts}")),
+            *(f"admin@{self.address}", "sudo", "sh", "-e"),
         ]
 
     def run(self, script: str) -> str:
@@ -111,56 +128,96 @@ class Machine:
 
 
 @contextlib.contextmanager
-def running(home: Path, say: Callable[[str], None]) -> Iterator[Machine]:
-    """A new machine that has booted, with a mirror of etcd's releases. Raises LabError.
+def running(home: Path, say: Callable[[str], None], options: str = "") -> Iterator[Machine]:
+    """Boot a new amd64 machine with these options for its kernel. Raises LabError.
 
-    Only one runs at a time; others wait.
+    Its only network is a link to this machine, which serves a release of etcd.
     """
-    if os.geteuid() != 0 or releases.architecture() != "amd64":
-        raise LabError("the virtual machine needs root on an x86-64 machine: run it with sudo -E.")
-    check.install_packages(say)
-    check.install(_missing_packages, say)
-    if missing := _missing_packages():
-        raise LabError(f"Programs are missing: install the packages {' '.join(missing)}.")
-    system, release = image.ensure(say), releases.ensure(VERSION, say)
-    machine = Machine(home, system)
+    files, release = _prepare(amd64.SYSTEM, say), releases.ensure(VERSION, say)
+    machine = Machine(home, amd64.SYSTEM, files, ADDRESS, options)
     (home / "archive").mkdir()
     (home / "archive" / f"v{VERSION}").symlink_to(release)
-    with cache.locked(Path("/run/lock/etcd-vm.lock")), _link(), _mirror(home / "archive") as url:
-        site = {
+    link = _link("address", "add", f"{HOST}/24", "dev", _TAP)
+    with link, _mirror(home / "archive") as url, _powered(machine, say):
+        settings = {
             "sshUser": "admin",
-            "sshPrivateKeyFile": str(system.private_key),
-            "sshKnownHostsFile": str(system.known_hosts),
+            "sshPrivateKeyFile": str(files.private_key),
+            "sshKnownHostsFile": str(machine.known_hosts),
             "archiveUrl": url + "/v{version}/etcd-v{version}-linux-{arch}.tar.gz",
             "checksumsFile": str(release / "SHA256SUMS"),
         }
-        machine.site_file.write_text(json.dumps(site, indent=1))
-        try:
-            machine.first_boot(say)
-            yield machine
-        finally:
-            machine.cut_power()
+        machine.site_file.write_text(json.dumps(settings, indent=1))
+        yield machine
 
 
-def _missing_packages() -> list[str]:
+@contextlib.contextmanager
+def arm64_in(lab: Lab, number: int, home: Path) -> Iterator[Machine]:
+    """Boot a new arm64 machine as a node of the lab, with the login `admin`. Raises LabError."""
+    files, address = _prepare(arm64.SYSTEM, lab.say), lab.naming.address(number)
+    _publish_both_architectures(lab, home / "release")
+    machine = Machine(home, arm64.SYSTEM, files, address, f"address={address}")
+    with _link("link", "set", _TAP, "master", lab.naming.bridge), _powered(machine, lab.say):
+        login = lab.private_key.with_suffix(".pub").read_text().strip()
+        machine.run(f"echo '{login}' >>/home/admin/.ssh/authorized_keys")
+        lab.known_hosts.write_text(lab.known_hosts.read_text() + machine.known_hosts.read_text())
+        yield machine
+
+
+def _publish_both_architectures(lab: Lab, directory: Path) -> None:
+    built = [releases.ensure(VERSION, lab.say, each) for each in ("amd64", "arm64")]
+    for release in built:
+        shutil.copytree(release, directory, dirs_exist_ok=True)
+    sums = "".join((release / "SHA256SUMS").read_text() for release in built)
+    (directory / "SHA256SUMS").write_text(sums)
+    archive.publish(lab.naming, VERSION, directory)
+    site.write(lab.naming)
+
+
+def _prepare(system: image.System, say: Callable[[str], None]) -> image.Image:
+    """Install QEMU, and build the system's image."""
+    if os.geteuid() != 0 or releases.architecture() != "amd64":
+        raise LabError("the virtual machine needs root on an x86-64 machine: run it with sudo -E.")
+    check.install_packages(say)
+    check.install(lambda: _missing_packages(system), say)
+    if missing := _missing_packages(system):
+        raise LabError(f"Programs are missing: install the packages {' '.join(missing)}.")
+    return image.ensure(system, say)
+
+
+def _missing_packages(system: image.System) -> list[str]:
     return [
         package
-        for program, package in _PACKAGES.items()
+        for program, package in {system.qemu[0]: system.package, **_PACKAGES}.items()
         if attempt(["sh", "-c", f"command -v {program}"]).returncode != 0
     ]
 
 
 @contextlib.contextmanager
-def _link() -> Iterator[None]:
-    # A killed run leaves its device.
-    attempt(["ip", "link", "delete", _TAP])
-    run(["ip", "tuntap", "add", _TAP, "mode", "tap"])
+def _powered(machine: Machine, say: Callable[[str], None]) -> Iterator[None]:
     try:
-        run(["ip", "address", "add", f"{HOST}/24", "dev", _TAP])
-        run(["ip", "link", "set", _TAP, "up"])
+        machine.first_boot(say)
         yield
     finally:
+        machine.cut_power()
+
+
+@contextlib.contextmanager
+def _link(*connection: str) -> Iterator[None]:
+    """Make the network device, and connect it with these arguments of `ip`.
+
+    Only one machine has it at a time; others wait.
+    """
+    with cache.locked(Path("/run/lock/etcd-vm.lock")):
+        # A killed run leaves its device.
         attempt(["ip", "link", "delete", _TAP])
+        run(["ip", "tuntap", "add", _TAP, "mode", "tap"])
+        try:
+            # A bridge takes the lowest address of its ports, and nodes would miss that change.
+            run(["ip", "link", "set", _TAP, "address", "fe:ff:ff:ff:ff:ff", "up"])
+            run(["ip", *connection])
+            yield
+        finally:
+            attempt(["ip", "link", "delete", _TAP])
 
 
 @contextlib.contextmanager

@@ -1,4 +1,4 @@
-"""Fixtures for one cluster of one member on a virtual machine. The tests build on each other."""
+"""Fixtures for a cluster of one member on a virtual machine. A file's tests build on each other."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from dev.vm.image import ADDRESS
 from dev.vm.machine import Machine
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def vm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
     with machine.running(tmp_path_factory.mktemp("vm"), print) as started:
         yield started
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def stack(vm: Machine, tmp_path_factory: pytest.TempPathFactory) -> Stack:
     variables = {"etcd_cluster": "etcd", "etcd_version": machine.VERSION, "etcd_backup": True}
     cluster = {"hosts": {ADDRESS: {"etcd_seq": 1}}, "vars": variables}

@@ -9,14 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
 from dev.driver.stack import Stack
 from dev.vm.image import HOST
 from dev.vm.machine import Machine
+from tests.vm.client import SECONDS, etcdctl
 
 # Without KVM, a step takes ten times as long.
 pytestmark = [pytest.mark.feature("create", "backup", "restore"), pytest.mark.timeout(3600)]
-SECONDS = 1200
 
 KEPT = (
     "/etc/etcd /etc/systemd/system /etc/passwd /etc/group /opt/etcd /usr/local/sbin"
@@ -66,11 +65,6 @@ def cut_and_compare(vm: Machine, more: str = "") -> None:
 
 def cut_up_when(vm: Machine, stack: Stack, condition: str) -> None:
     cut_when(vm, condition, lambda: stack.up(check=False, seconds=SECONDS).text)
-
-
-def etcdctl(vm: Machine, stack: Stack, *argv: str) -> str:
-    client = EtcdctlClient(stack.login(), unpack_etcdctl(vm, vm.home / "client"))
-    return client("--dial-timeout=25s", "--command-timeout=25s", *argv)
 
 
 def test_machine_is_small_and_hardened(vm: Machine) -> None:
