@@ -56,7 +56,8 @@ def run(
             stderr=subprocess.PIPE,
             env={"PATH": paths.SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
             cwd=cwd,
-            pass_fds=locking.descriptors(),
+            # SELinux denies restorecon the lock files, and logs that.
+            pass_fds=() if argv[0] == "restorecon" else locking.descriptors(),
             # A separate process group, so that all of it can be killed.
             start_new_session=True,
         )
