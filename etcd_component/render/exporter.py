@@ -74,7 +74,8 @@ ProtectSystem=strict
 ProtectHome=yes
 PrivateTmp=yes
 PrivateDevices=yes
-ProtectClock=yes
+# ProtectClock would also forbid to read the clock's state. Setting it needs CAP_SYS_TIME.
+SystemCallFilter=adjtimex clock_adjtime
 ProtectControlGroups=yes
 ProtectHostname=yes
 ProtectKernelLogs=yes

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from dev.driver.stack import CHECKOUT
 from dev.vm import machine
+from tests import documented
 from tests.vm.client import SECONDS, etcdctl
 from tests.vm.timers import POSTPONE_TIMERS
 
@@ -58,13 +58,12 @@ def assert_serves(vm):
     for unit in UNITS.split():
         vm.run(f"timeout 300 sh -c 'until systemctl is-active {unit}; do sleep 5; done'")
     vm.run("systemctl start etcd_exporter.service")
-    assert "etcd_node_" in vm.run(f"curl -fsS http://{vm.address}:2381/metrics")
+    metrics = vm.run(f"curl -fsS http://{vm.address}:2381/metrics")
+    assert re.search(r"(?m)^etcd_node_clock_synchronized\S* 0$", metrics), "it has no time server"
 
 
 def test_preflight_asks_for_the_rules_of_the_manual(vm, stack):
-    manual = (CHECKOUT / "docs/plan/nodes.md").read_text()
-    rules = re.findall(r"(?m)^allow perm=.*", manual)
-    file, restart = re.search(r"`(/etc/fapolicyd/\S+)`.*run `(.*?)`", manual).groups()
+    rules, file, restart = documented.fapolicyd()
     refused = stack.preflight()
     text = " ".join(refused.text.split())
     print(refused.text)

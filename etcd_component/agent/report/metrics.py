@@ -17,7 +17,7 @@ from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
 from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import process, systemd
+from etcd_component.agent.system import clock, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import Paths
@@ -26,9 +26,6 @@ from etcd_component.shared.pki import certificates
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import MetricsOptions
-
-_CLOCK_SECONDS = 600
-"""Seconds between two checks: each one starts a service, which the journal shows."""
 
 
 def run(run: Run[MetricsOptions]) -> None:
@@ -81,7 +78,7 @@ def collect(instance: Instance) -> str:
     report.add_metrics(exposition, paths)
     _add_backup_room(exposition, instance)
     defrag_report.add_metrics(exposition, paths)
-    synchronized = _clock_is_synchronized(paths)
+    synchronized = clock.is_synchronized()
     if synchronized is not None:
         exposition.gauge("clock_synchronized", synchronized)
     # This must be the last line: the listener takes the labels from it.
@@ -108,14 +105,3 @@ def _add_certificates(exposition: Exposition, paths: Paths) -> None:
         exposition.sample(name, end, certificate="server")
     for number, end in certificates.ends(paths.pki / "ca.crt"):
         exposition.sample(name, end, certificate="ca", number=str(number))
-
-
-def _clock_is_synchronized(paths: Paths) -> bool | None:
-    """Whether the clock is synchronized; None if unknown."""
-    note = paths.clock_seen
-    # A clock that is corrected may go back.
-    if abs(time.time() - files.modified(note)) >= _CLOCK_SECONDS:
-        result = process.run("timedatectl", "show", "-pNTPSynchronized", "--value", seconds=3)
-        note.parent.mkdir(parents=True, exist_ok=True)
-        files.atomic_write(note, result.out)
-    return {"yes": True, "no": False}.get(files.read_text(note).strip())

@@ -167,7 +167,7 @@ class Paths:
     metrics = _UntilBoot("prom")
     """The node metrics, as last saved by the exporter."""
     clock_seen = _UntilBoot("clock")
-    """Whether the clock was synchronized at the last check."""
+    """Releases up to 0.5 cached the state of the clock here. It is only deleted."""
 
     @property
     def snapshots(self) -> Path:
