@@ -60,6 +60,12 @@ def in_parallel(do: Callable[[int], Result], seqs: Iterable[int]) -> list[Result
         return list(pool.map(do, seqs))
 
 
+def without_slow_disk(output: str) -> str:
+    """A preflight's output without the warning of a slow disk, which depends on the host's load."""
+    lines = output.splitlines(keepends=True)
+    return "".join(each for each in lines if "synchronous write" not in each)
+
+
 def eventually(what: str, holds: Callable[[], Any], seconds: float = 60) -> Any:
     """Wait until `holds` returns something true, and return it."""
     asked = time.monotonic()
@@ -233,10 +239,7 @@ class Members:
         return done.stdout.strip()
 
     def preflight(self, *options: str, seq: int = 1, **replaced: str) -> tuple[int, str]:
-        """Run the preflight; return its exit status and its output.
-
-        The warning about a slow disk is left out, because it depends on the load of the host.
-        """
+        """Run the preflight; return its exit status and its output."""
         instance = self.instance(seq)
         chosen = {
             "name": instance.name,
@@ -246,8 +249,7 @@ class Members:
         }
         argv = [word for key, value in chosen.items() for word in (f"--{key}", value)]
         done = self.run(seq, "preflight", *argv, *options, check=False)
-        lines = (done.stdout + done.stderr).splitlines(keepends=True)
-        return done.returncode, "".join(each for each in lines if "synchronous write" not in each)
+        return done.returncode, without_slow_disk(done.stdout + done.stderr)
 
     def run(
         self, seq: int, subcommand: str, *options: str, stdin: str = "", check: bool = True

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import Members, eventually, in_parallel
+from tests.node.members import Members, eventually, in_parallel, without_slow_disk
 
 pytestmark = pytest.mark.feature("preflight")
 
@@ -249,14 +249,16 @@ def test_preflight_without_options_checks_all_clusters_of_the_node(cluster: Clus
     single = cluster(1)
     single.send_program(1)
     done = single.lab.exec(single.node(1), "/usr/local/sbin/etcd-node", "preflight", check=False)
-    assert (done.returncode, done.stdout.startswith("preflight passed (")) == (0, True)
+    assert done.returncode == 0, done.stderr
+    assert without_slow_disk(done.stdout).startswith("preflight passed ("), done.stdout
     single.claim(1)
     other = Members(single.lab, 1, "other", client_port=2479, peer_port=2480, data_dir="/srv/other")
     other.claim(1)
     before = single.shell(1, "find /etc/etcd /run/etcd-node /data /srv | sort", check=False)
     done = single.lab.exec(single.node(1), "/usr/local/sbin/etcd-node", "preflight", check=False)
     assert done.returncode == 0, done.stderr
-    assert [line.split(":")[0] for line in done.stdout.splitlines()[:2]] == ["etcd-1", "other-1"]
+    lines = without_slow_disk(done.stdout).splitlines()
+    assert [line.split(":")[0] for line in lines[:2]] == ["etcd-1", "other-1"], done.stdout
     single.shell(1, f"sed -i 's/{SUBNET}.10/{SUBNET}.99/' /etc/etcd/other/claim")
     done = single.lab.exec(single.node(1), "/usr/local/sbin/etcd-node", "preflight", check=False)
     assert done.returncode == 1
