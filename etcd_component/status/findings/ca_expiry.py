@@ -20,7 +20,7 @@ CA_EXPIRING = FindingType(
 
 
 def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
-    """Note the first expiry in the members' chains, unless `ca-expired` reports it.
+    """Note the first expiry in the members' chains, unless their own CA is invalid already.
 
     etcd and the status take an intermediate CA as a root. OpenSSL, and so Patroni, by default
     verifies the whole chain, so it can reject members that look healthy.
@@ -31,7 +31,7 @@ def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
         files = row.declared.files if row.declared else None
         if files and (own := certificates.first(files.certificate)):
             chain = [*_chain(own, certificates.parse(files.ca))]
-            if chain and chain[0].end >= now:
+            if chain and chain[0].begin <= now <= chain[0].end:
                 ends += (ca.end for ca in chain)
     if ends and (end := min(ends)) < now + EXPIRY_DAYS * DAY:
         message = (
