@@ -5,7 +5,7 @@ import os
 import pytest
 
 from dev.lab.errors import LabError
-from dev.vm import image, machine
+from dev.vm import amd64, image, machine
 
 # It notes its accelerator and the disk that it finds, and then changes that disk.
 QEMU = """#!/bin/sh
@@ -32,7 +32,9 @@ def make(tmp_path, monkeypatch):
         monkeypatch.setattr(machine, "_KVM", tmp_path / ("image" if kvm else "absent"))
         if kvm == HANGS:
             monkeypatch.setattr(machine, "_KVM_TRIAL_SECONDS", 0)
-        made.append(machine.Machine(tmp_path, image.Image.at(tmp_path / "image")))
+        files = image.Image.at(tmp_path / "image")
+        files.host_key.touch()
+        made.append(machine.Machine(tmp_path, amd64.SYSTEM, files, "127.0.0.1", ""))
         login = f"cd {tmp_path}; until grep -qs used disk; do sleep 0.02; done; rm booted"
         monkeypatch.setattr(made[-1], "ssh", lambda: ["sh", "-c", login])
         return made[-1]
