@@ -8,7 +8,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import pages, words
+from etcd_component.manual import log_lines, pages, words
 from etcd_component.manual.entries import Entry, Passage
 from etcd_component.manual.pages import Page
 from etcd_component.manual.topics import Place
@@ -106,7 +106,7 @@ def _hit(question: _Question, entry: Entry) -> Hit:
 
 def search(typed: str, entries: list[Entry]) -> list[Hit]:
     """The sections that answer a question, the best first, and only a few of each page."""
-    question = _Question(typed, entries)
+    question = _Question(log_lines.known_message(typed) or typed, entries)
     found = [each for each in entries if question.share(each.counts) >= _LEAST_SHARE]
     hits, shown = [], Counter[Page]()
     for entry in sorted(found, key=lambda each: _rank(question, each), reverse=True):

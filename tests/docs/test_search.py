@@ -6,7 +6,7 @@ count as answers are model-labelled. If one fails, first add the missing words t
 
 import pytest
 
-from etcd_component.manual import entries, topics, words
+from etcd_component.manual import entries, log_lines, topics, words
 from etcd_component.manual.search import search
 
 FIRST = {
@@ -57,9 +57,18 @@ FIRST = {
     "increase quota-backend-bytes": "defrag",
     "add SAN to certificate": "certificates configuration",
     "postgres went read-only": "on-call troubleshooting",
-    "power outage all nodes": "reboot on-call",
+    "power outage all nodes": "reboot on-call dead-machine",
     "ssh jump host": "nodes state new-project closed-networks",
     "remove etcd completely": "destroy",
+    "failed to update leader lock": "troubleshooting",
+    "patroni waiting on etcd": "troubleshooting",
+    "freepages: failed to get all reachable pages": "troubleshooting",
+    "two of three nodes permanently lost": "restore",
+    "decommission one server": "members",
+    "go from 3 to 5 nodes": "members",
+    "can I run etcd on the same hosts as postgres": "sizing",
+    "OS patching without downtime": "reboot",
+    "Dec 21 07:41:09 db-1 patroni[812]: INFO: waiting on etcd": "troubleshooting",
 }
 """By each question, the pages of which one must come first."""
 
@@ -79,6 +88,20 @@ def answers(question, sections):
 @pytest.mark.parametrize("question", FIRST)
 def test_the_answer_comes_first(question, sections):
     assert answers(question, sections)[0] in FIRST[question].split()
+
+
+@pytest.mark.parametrize(
+    ("typed", "message"),
+    [
+        ("Request to server https://db-1:2379 failed: Connection refused", "connection refused"),
+        ("warn: apply request took too long, 310ms", "apply request took too long"),
+        ("ssh permission denied", None),
+        ("etcd-cluster up prod hangs", None),
+        ("why does nothing listen on 127.0.0.1:2379 of my node", None),
+    ],
+)
+def test_a_log_line_is_reduced_to_its_last_known_message(typed, message):
+    assert log_lines.known_message(typed) == message
 
 
 def test_the_name_of_an_alert_finds_its_runbook(sections):
