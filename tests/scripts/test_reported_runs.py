@@ -30,10 +30,11 @@ def secrets_provider():
     return "passphrase"
 
 
-def typed(project, line, answers=None):
+def typed(project, line, answers=None, **variables):
     """The status and the lines that stay on a terminal; the shell has no passphrase if asked."""
     answers = dict(answers or {})
     environment = project.backend.environment | {"PULUMI_STACK": "three", "TERM": "xterm"}
+    environment |= variables
     environment["PYTHONPATH"] += f":{ROOT}"
     environment.pop("PULUMI_CONFIG_PASSPHRASE_FILE", None)
     if "Passphrase" in answers:
@@ -74,6 +75,14 @@ def test_a_stack_is_created_refused_and_destroyed_on_a_terminal(project):
     assert status == 0, text
     assert "to delete: pulumi:index:Stash own" in text.partition("[y/N]")[0]
     assert not project.state()["deployment"].get("resources")
+
+
+def test_pulumis_variable_confirms_an_update_and_a_destroy(project):
+    (project.directory / "__main__.py").write_text(PROGRAM)
+    for line, has_resources in (("up", True), ("destroy --all", False)):
+        status, text = typed(project, line, PULUMI_SKIP_CONFIRMATIONS="true")
+        assert status == 0, text
+        assert bool(project.state()["deployment"].get("resources")) is has_resources
 
 
 def test_a_wrong_passphrase_is_noticed_in_a_stack_without_secrets(project, monkeypatch):

@@ -35,6 +35,8 @@ def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) ->
     words = [*words, "--json", "--color", "never", "--non-interactive"]
     variables = {
         "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true",
+        # It stands for `--yes`, which Pulumi refuses in the preview of a destroy.
+        "PULUMI_SKIP_CONFIRMATIONS": "false",
         summary_mark.VARIABLE: summary_mark.ALL_MARKS,
     }
     with _start(words, subprocess.PIPE, **variables) as process:
