@@ -49,6 +49,8 @@ def boot(naming: Naming, number: int, layers: Sequence[Path]) -> None:
             f"--network-namespace-path={network.namespace_file(naming, number)}",
             # Nodes may add addresses: a virtual IP moves from node to node.
             "--capability=CAP_NET_ADMIN",
+            # They read the clock's state as machines do. To set it, they lack CAP_SYS_TIME.
+            "--system-call-filter=adjtimex clock_adjtime",
             "--console=pipe",
             "--boot",
         ],
