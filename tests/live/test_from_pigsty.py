@@ -153,7 +153,9 @@ def follow_the_page(former: foreign.Pigsty, project: Project, pigsty: Path) -> N
     own = {"PULUMI_STACK": "prod", "PULUMI_SKIP_CONFIRMATIONS": "true"}
     # The command of the project's copy, as for `Stack`.
     command = Step('etcd-cluster() { python -m etcd_component "$@"; }')
-    follow([command, *todo], project.program, project.environment | NO_CHECKPOINTS | own)
+    # The page creates the stack, which another test may have left.
+    clean = Step("pulumi stack rm prod --force --yes 2>/dev/null || :")
+    follow([clean, command, *todo], project.program, project.environment | NO_CHECKPOINTS | own)
 
 
 def start_clients(former: foreign.Pigsty, pair: Pair, directory: Path) -> None:
