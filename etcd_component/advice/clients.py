@@ -176,8 +176,8 @@ RESTORE = Need(
     afterwards=(
         Step(
             PATRONI,
-            "if you paused it, run `patronictl resume` once `patronictl list` shows every member;"
-            " schedule any switchover again",
+            "if you paused it, run `patronictl resume` once `patronictl list` shows every member"
+            " and the Leader; schedule any switchover again",
         ),
         Step(
             VIP_MANAGER,
