@@ -289,6 +289,26 @@ def test_a_member_that_serves_rejoins_only_in_its_turn(etcd, doomed, trouble, va
     etcd.refuses("join", message, rejoin=1)
 
 
+def test_a_member_that_serves_waits_for_one_that_is_down_in_its_turn(etcd, doomed, capsys):
+    def come_back():
+        assert etcd.changes == []
+        etcd.turn_holder, etcd.down = "", set()
+
+    etcd.turn_holder, etcd.down = "etcd-3", {3}
+    etcd.waits["busy"] = 60
+    etcd.at(10, come_back)
+    etcd.run("join", rejoin=1)
+    assert "waiting, because etcd-3 has the turn" in capsys.readouterr().out
+    assert etcd.changes[:3] == ["stop", "remove 1", "add 1"]
+
+
+def test_a_member_that_serves_keeps_its_data_if_no_voter_confirms_its_turn(etcd, doomed):
+    etcd.fail("lease/keepalive")
+    before = etcd.state
+    etcd.refuses("join", "its turn to stop or pause was not confirmed", rejoin=1)
+    assert etcd.state == before
+
+
 @pytest.mark.parametrize("repair", [0, 1])
 def test_a_member_that_serves_without_its_wal_has_not_lost_its_data(etcd, doomed, capsys, repair):
     (etcd.data / "member/wal").rename(etcd.data / "gone")

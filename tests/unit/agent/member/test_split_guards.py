@@ -61,6 +61,16 @@ def test_the_smaller_side_rejoins_although_it_runs(etcd, capsys):
     assert "THE ONLY COPY" in "".join(capsys.readouterr())
 
 
+def test_a_quorum_of_its_own_side_does_not_allow_a_rejoin(etcd):
+    etcd.members = {number: listed(number) for number in range(1, 8)}
+    for side in ((1, 2, 3), (4, 5, 6, 7)):
+        for number in side:
+            etcd.answer("/members", [*map(listed, side)], at=number)
+            etcd.metrics[number]["etcd_server_has_leader"] = int(1 in side)
+    peers = ",".join(f"etcd-{number}=https://10.0.0.{number}:2380" for number in range(2, 8))
+    etcd.refuses("join", "cannot be removed and rejoined", rejoin=1, peers=peers)
+
+
 @pytest.mark.parametrize("down", [set(), {2}])
 def test_a_side_that_is_not_smaller_keeps_its_data(etcd, down):
     force(etcd, 3)
@@ -123,3 +133,13 @@ def test_the_old_list_of_a_starting_member_is_no_side(etcd):
     force(etcd, 3)
     etcd.at(0.1, lambda: etcd.answer("/members", None, at=3))
     assert split_brain.look(etcd.instance) == ()
+
+
+def test_the_status_of_a_node_names_the_sides(joined, etcd, capsys):
+    force(etcd, 3)
+    with pytest.raises(SystemExit, match="1"):
+        joined.run("status")
+    output = capsys.readouterr().out
+    assert f"split brain {SPLIT} (etcd-1, etcd-2) and (etcd-3)" in output
+    assert f"to do       {split_brain.CHOOSE}" in output
+    assert etcd.changes == []
