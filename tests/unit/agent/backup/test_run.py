@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import errno
+import shutil
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
@@ -484,6 +485,17 @@ def test_a_directory_of_a_server_needs_no_reserve(member, local, tmp_path, monke
     assert member.record.targets["local"].count == 1
 
 
+def test_a_target_that_is_no_directory_needs_no_reserve(member, monkeypatch):
+    def receive(*arguments):
+        monkeypatch.setattr(host, "free_mib", lambda _: 0)
+        return member.receive(*arguments)
+
+    member.configure(verify_every=0)
+    monkeypatch.setattr(snapshot_file, "receive", receive)
+    member.run()
+    assert [target.count for target in member.record.targets.values()] == [1, 1]
+
+
 # ---- what is neither stored nor deleted
 
 
@@ -652,6 +664,29 @@ def test_a_further_voter_stores_on_its_own_disks_only(member, tmp_path, monkeypa
     monkeypatch.setattr(disks, "is_remote", lambda _: True)
     before_change(member, local=True)
     assert member.snapshots == 1
+
+
+def test_a_further_voter_without_a_target_on_its_disks_says_so(member, capsys):
+    before_change(member, local=True)
+    assert "no further backup, because no target is on its own disks" in capsys.readouterr().out
+    assert member.snapshots == 0
+    assert not member.machine.paths.backup_record.exists()
+
+
+def test_a_further_backup_gets_another_name_than_the_first(member, local, tmp_path, monkeypatch):
+    def sleep(seconds):
+        member.now += seconds
+
+    local(9)
+    monkeypatch.setattr("time.sleep", sleep)
+    before_change(member)
+    (first,) = tmp_path.glob("local/*.db")
+    # The further voter has its own disk and record.
+    shutil.rmtree(tmp_path / "local")
+    member.machine.paths.backup_record.unlink()
+    before_change(member, local=True)
+    (further,) = tmp_path.glob("local/*.db")
+    assert further.name > first.name
 
 
 @pytest.mark.parametrize("reason", ["does not serve", "a backup needs", "not mounted"])

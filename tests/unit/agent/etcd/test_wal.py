@@ -133,3 +133,9 @@ def test_data_of_another_member_of_the_same_cluster_is_detected(
 def test_data_without_wal_belongs_to_no_other_member(data: Path, paths: Paths) -> None:
     paths.identity.write_text(f"{dotted(5)} {dotted(CLUSTER)}\n")
     assert not wal.data_of_another(node_state.read(paths), data)
+
+
+def test_a_wal_without_files_cannot_be_replayed(data: Path) -> None:
+    assert not wal.has_all_after(data / "member", 0)
+    write(data, metadata(MEMBER, CLUSTER) + STATE)
+    assert wal.has_all_after(data / "member", 0)

@@ -73,6 +73,14 @@ def test_the_space_that_etcd_allocates_ahead_is_no_part_of_a_backup(instance, tm
         final_snapshot.require_space(instance.paths, file)
 
 
+def test_a_disk_without_a_target_has_no_backups(instance, tmp_path):
+    other = tmp_path / "elsewhere"
+    other.mkdir()
+    settings = SimpleNamespace(directories={"a": other}, targets={"a": {}}, keep=None)
+    assert disks.look(instance, other, settings).backups is not None
+    assert disks.look(instance, instance.data, settings).backups is None
+
+
 def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, monkeypatch):
     for label in ("attempt", "before-rejoin", "before-restore", "left", "removed"):
         sparse(instance.data / f"member.{label}-1/snap/db", 6)

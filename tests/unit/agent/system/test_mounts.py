@@ -25,7 +25,7 @@ from etcd_component.agent.preflight import disk, ownership
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.probes import crash
 from etcd_component.agent.report import facts
-from etcd_component.agent.restore import catalog
+from etcd_component.agent.restore import catalog, scope_names
 from etcd_component.agent.runtime import disks, frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
@@ -220,6 +220,14 @@ def test_no_path_beside_the_frame_uses_the_disk_below(instance, execute, monkeyp
     data_owner.write(instance)
     list(schedule._prepare_directories(SimpleNamespace(directories={"a": instance.real})))
     assert not instance.real.exists()
+
+
+def test_a_missing_disk_is_not_taken_for_data_without_scopes(instance, monkeypatch, capsys):
+    declare("link")
+    monkeypatch.setattr(frame.Run, "stdin", "{}")
+    with refused():
+        scope_names.run(run_of("restore-scopes", data=str(instance.data)))
+    assert capsys.readouterr().out == ""
 
 
 def test_the_start_waits_for_the_disk(instance, table, tmp_path, monkeypatch, capsys):

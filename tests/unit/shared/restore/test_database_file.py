@@ -1,6 +1,7 @@
 """A database that is damaged, or changes while it is read, is not taken for a whole one."""
 
 import itertools
+import re
 import struct
 from pathlib import Path
 
@@ -25,6 +26,19 @@ def test_the_damage_is_named(tmp_path, message):
     (tmp_path / "db").write_bytes(DAMAGED[message])
     with pytest.raises(Damaged, match=message):
         database_file.check(tmp_path / "db")
+
+
+def test_a_record_that_exceeds_its_page_is_damage(tmp_path):
+    file, wanted = tmp_path / "db", re.compile(b"/key")
+    content = bytearray(database(keys={"/key1": "one", "/key2": "two"}))
+    file.write_bytes(content)
+    assert database_file.keys(file, wanted) == {b"/key1": b"one", b"/key2": b"two"}
+    # The first of two elements: its flags, its distance, and the length of a revision.
+    element = struct.pack("<3I", 0, 32, 17)
+    struct.pack_into("<I", content, content.index(element) + len(element), PAGE)
+    file.write_bytes(content)
+    with pytest.raises(Damaged, match="it is damaged at byte"):
+        database_file.keys(file, wanted)
 
 
 @pytest.fixture
