@@ -16,7 +16,7 @@ from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import formats, frame
 from etcd_component.agent.system import detached, host, systemd
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.machine_readings import DataDisk, Flushes, Process
+from etcd_component.shared.diagnosis.machine_readings import DataDisk, Flushes, Process, TrialWrite
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files, write_errors
@@ -115,6 +115,29 @@ def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
         facts.collect(target.paths, "")
 
 
+def test_only_a_preflight_writes_and_only_to_a_mounted_disk(joined, monkeypatch):
+    write = Mock(return_value=2)
+    monkeypatch.setattr(data_disk, "synchronous_write", write)
+    member = Target.find(joined.paths)
+    preflight = replace(member, is_preflight=True)
+    assert data_disk.trial_write(preflight) == TrialWrite(str(member.data), 2)
+    assert data_disk.trial_write(member) == TrialWrite()
+    joined.lose_disk(member.data)
+    assert data_disk.trial_write(preflight) == TrialWrite()
+    write.assert_called_once()
+
+
+def test_other_probes_are_locked_out_while_a_shared_result_is_computed(monkeypatch):
+    lock = threading.Lock()
+    monkeypatch.setattr(runner, "threading", SimpleNamespace(Lock=lambda: lock))
+    is_locked = Mock(side_effect=lock.locked)
+    shared = runner.once(is_locked)
+    assert shared()
+    assert not lock.locked()
+    assert shared()
+    is_locked.assert_called_once()
+
+
 # ---- flushes
 
 
@@ -152,6 +175,13 @@ def test_only_lasting_slowness_counts_whatever_the_history(target, log, history,
 
 def test_a_request_that_was_lost_does_not_hide_a_slow_disk(target, log):
     log.coming = [None, 1.5, 1.5]
+    assert flushes.look(target) == Flushes(2, 3)
+
+
+def test_metrics_that_come_late_do_not_turn_the_history_into_a_reading(target, log, monkeypatch):
+    metrics, answers = flushes.Client.metrics, iter([""])
+    monkeypatch.setattr(flushes.Client, "metrics", lambda *_: next(answers, metrics()))
+    log.coming = [1.5, 1.5]
     assert flushes.look(target) == Flushes(2, 3)
 
 

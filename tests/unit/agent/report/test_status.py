@@ -187,6 +187,12 @@ def test_the_exit_status_shows_a_problem(joined, etcd, capsys, harm, line):
     assert line in capsys.readouterr().out
 
 
+def test_an_instance_that_is_removed_meanwhile_is_not_described(etcd, monkeypatch, capsys):
+    monkeypatch.setattr(status.Target, "find", lambda _: None)
+    etcd.refuses("status", "the instance of cluster etcd was removed just now")
+    assert capsys.readouterr().out == ""
+
+
 def test_an_edited_configuration_is_named(joined, capsys):
     with joined.paths.configuration.open("a") as file:
         file.write("log-level: debug\n")

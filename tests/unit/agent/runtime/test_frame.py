@@ -5,6 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.agent.commands import NODE
+from etcd_component.agent.probes import survey
 from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.runtime import frame, last_refusal
 from etcd_component.agent.system import waits
@@ -120,3 +122,28 @@ def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
     assert step("etcd-node space --owner ours", Refusal("no")) == ""
     machine.paths.claim.unlink()
     assert step("etcd-node claim --owner ours", Refusal("no")) == ""
+
+
+@pytest.fixture
+def symptom(start, monkeypatch):
+    """Every command fails with this symptom, whose cause the probes would see."""
+    error = Symptom("no login", "Guess")
+    monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+    monkeypatch.setattr(survey, "explain_run", lambda *_: "a slow disk")
+    return error
+
+
+def test_a_command_that_only_reads_seeks_no_cause(start, symptom):
+    assert start(ROLLOUT) == (1, "etcd-node: a slow disk\n")
+    assert start("etcd-node status") == (1, f"etcd-node: {symptom}\n")
+
+
+def test_a_program_without_probes_reports_the_symptom(symptom, capsys):
+    assert frame.main(NODE._replace(explain=""), ROLLOUT.split()[1:]) == 1
+    assert "".join(capsys.readouterr()) == f"etcd-node: {symptom}\n"
+
+
+def test_no_cause_is_sought_before_the_options_are_read(start, symptom, events, monkeypatch):
+    monkeypatch.setattr(frame, "parse", Mock(side_effect=symptom))
+    assert start(ROLLOUT) == (1, f"etcd-node: {symptom}\n")
+    assert events == []
