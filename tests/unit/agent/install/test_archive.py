@@ -18,6 +18,7 @@ from etcd_component.agent.runtime.options import BinaryOptions
 from etcd_component.agent.system import host
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
+from tests.unit.agent.fake_cluster import PID
 from tests.unit.agent.install.archives import Entry, entry, pack
 
 if TYPE_CHECKING:
@@ -266,6 +267,17 @@ def test_only_archives_uploaded_by_pulumi_are_removed(
     archive._forget_upload(BinaryOptions(method=method, archive=name))
     assert (home / "upload").exists() is stays
     archive._forget_upload(BinaryOptions(method="upload"))
+
+
+def test_nothing_beside_the_home_is_removed_without_an_upload(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "home").mkdir()
+    monkeypatch.chdir(tmp_path / "home")
+    like_a_temporary_file = tmp_path / f".home.{PID}.new"
+    like_a_temporary_file.touch()
+    archive._forget_upload(BinaryOptions(method="upload"))
+    assert like_a_temporary_file.exists()
 
 
 # ---- versions

@@ -156,6 +156,13 @@ def test_proxy_settings_are_ignored(
     assert get() == CONTENT
 
 
+def test_nothing_is_read_after_the_end_of_the_answer(get: Get, monkeypatch) -> None:
+    pieces = [b"content", b"", AssertionError("it reads on")]
+    response = SimpleNamespace(read1=Mock(side_effect=pieces), length=None)
+    monkeypatch.setattr(mirror, "opened", lambda *_: contextlib.nullcontext(response))
+    assert get() == b"content"
+
+
 def test_file_url_copies_a_local_file(tmp_path: Path, get: Get) -> None:
     (tmp_path / "a file").write_bytes(CONTENT)
     assert get(f"file://{tmp_path}/a%20file") == CONTENT
@@ -323,6 +330,18 @@ def test_interrupted_download_is_retried(
         "the transfer was interrupted: fetched 1.0 of 1.0 MB; trying again"
         in capsys.readouterr().out
     )
+
+
+def test_interrupted_first_bytes_are_not_taken_for_a_short_file(server: Mirror) -> None:
+    def short(answer: Handler) -> None:
+        answer.head(Content_Length=str(len(CONTENT)))
+        answer.send(CONTENT[:1])
+
+    address = Address.parse(server.url)
+    assert mirror.first_bytes(address, len(CONTENT) + 1, NEVER) == CONTENT
+    server.answer = short
+    with pytest.raises(DownloadFailed, match="the transfer was interrupted"):
+        mirror.first_bytes(address, 2, NEVER)
 
 
 @pytest.mark.parametrize("sent", [None, 0, 1000])
