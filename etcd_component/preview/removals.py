@@ -125,8 +125,8 @@ def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[s
             when = "" if previous.cluster(cluster.name).protected else " after this update"
             yield (
                 Text(
-                    "cluster {name}: {etcd_safeguard} is on; neither a member nor the cluster can"
-                    " be removed{when}",
+                    "cluster {name}: {etcd_safeguard} is on; neither a live member nor the cluster"
+                    " can be removed{when}",
                     name=cluster.name,
                     when=when,
                 )

@@ -296,7 +296,7 @@ def test_the_safeguard_is_reported() -> None:
     guarded = etcd(THREE, safeguard=True)
     (sentence,) = removals(after_update_to(guarded), [guarded]).safeguards
     assert sentence == (
-        "cluster etcd: etcd_safeguard is on; neither a member nor the cluster can be removed"
+        "cluster etcd: etcd_safeguard is on; neither a live member nor the cluster can be removed"
     )
     (new,) = removals(LastUpdate(), [guarded]).safeguards
     assert new == sentence + " after this update"
