@@ -16,9 +16,9 @@ from etcd_component.manual.topics import Place
 from tests.live.readme import Step, steps, with_blocks_unindented
 
 TASKS: Final = (
+    "operations/change-a-setting.md#top",
     "operations/change-a-setting.md#health-check-and-drift",
     "clients/connect-clients.md",
-    "operations/change-a-setting.md#top",
     "operations/defrag.md",
     "operations/backup.md",
     "emergencies/restore.md#restore-the-newest-backup",
