@@ -68,8 +68,11 @@ def test_etcd_with_open_database_is_not_killed(
     etcd: subprocess.Popen[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutdown, "_PATIENCE", 0.1)
+    # The exit status alone would miss a signal that is still pending when the test kills it.
+    sent = []
+    monkeypatch.setattr(signal, "pidfd_send_signal", lambda _, number: sent.append(number))
     shutdown.begin("restart", "etcd.service", tmp_path)
-    # The first fatal signal sets the exit status, also if the process has not ended yet.
+    assert sent == []
     etcd.kill()
     assert etcd.wait() == -signal.SIGKILL
 
