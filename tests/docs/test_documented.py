@@ -81,8 +81,8 @@ def test_each_marked_block_is_run_once():
 def test_the_quickstart_and_the_tasks():
     todo = documented.quickstart_and_tasks(SUBNET)
     assert outline(todo) == (
-        "uv init cd up export eval put> edit preview> status> status> edit up client client "
-        "client> tool tool> edit preview> up> defrag> edit up backup backups edit up edit up "
+        "uv init cd up export eval put> edit preview> status> edit preview> up> status> edit "
+        "up client client client> tool tool> defrag> edit up backup backups edit up edit up "
         "monitoring edit up destroy> stack"
     )
     assert addresses(todo) == {"10", "11", "12"}
