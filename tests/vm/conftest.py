@@ -10,11 +10,13 @@ from dev.driver.stack import Project, Stack
 from dev.vm import machine
 from dev.vm.image import ADDRESS
 from dev.vm.machine import Machine
+from tests.vm.timers import POSTPONE_TIMERS
 
 
 @pytest.fixture(scope="module")
 def vm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
     with machine.running(tmp_path_factory.mktemp("vm"), print) as started:
+        started.run(f"{POSTPONE_TIMERS}sync")
         yield started
 
 
