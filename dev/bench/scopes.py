@@ -55,6 +55,7 @@ def measure_scopes(site: Site, runs: int, say: Callable[[str], None], release: s
     numbers = itertools.count(1)
     clusters = {each: [_Cluster(site, next(numbers), each) for _ in _LOADS] for each in programs}
     turns = [each for of_load in zip(*clusters.values(), strict=True) for each in of_load]
+    _, reports_primaries, _ = clusters[""]
     with ExitStack() as renewing:
         for _, patroni, kubernetes in clusters.values():
             _become_kubernetes(Member(kubernetes.access.urls[0], kubernetes.access))
@@ -64,7 +65,7 @@ def measure_scopes(site: Site, runs: int, say: Callable[[str], None], release: s
             for each in turns * _STATUS_RUNS:
                 each.time_status()
             for each in turns:
-                each.time_rollout(_COMPARED if each is clusters[""][1] else "")
+                each.time_rollout(_COMPARED if each is reports_primaries else "")
             turns.reverse()
     ours = clusters.pop("")
     return _table(ours, {_LOADS[0]: [ours[0]] * len(ours), **clusters})
