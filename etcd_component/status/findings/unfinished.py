@@ -101,11 +101,13 @@ def _update(
     else:
         remedy = Remedy("run {up} to finish it", up=UP)
     return Finding(
-        UNFINISHED[operation], problem, remedy, alternative=_revert(operation, situation)
+        UNFINISHED[operation], problem, remedy, alternative=_revert(operation, situation, rows)
     )
 
 
-def _revert(operation: Operation, situation: Situation) -> Remedy:
+def _revert(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
+    if operation is Operation.GROW and any(row.is_changing and row.is_up for row in rows):
+        return NO_REMEDY  # A member that runs can leave only once the state has its join.
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
         return NO_REMEDY

@@ -62,6 +62,16 @@ def test_half_an_upgrade_is_no_drift_but_a_change_on_a_finished_member_is(well):
     assert ("unit", "etcd-1", "repair") in findings(with_facts(seen, 1, unit_file=""))
 
 
+def test_a_join_can_be_taken_back_only_until_the_new_member_runs(well):
+    running = during(well, Operation.GROW, 3, is_changing=True)
+    waiting = with_members(off(running, 3), *well.status.members[:2])
+    offers = [
+        any("take it back" in each.message for each in analyze(seen).findings)
+        for seen in (waiting, running)
+    ]
+    assert offers == [True, False]
+
+
 @pytest.mark.parametrize("operation", [Operation.GROW, Operation.SHRINK, Operation.REJOIN])
 def test_a_member_that_comes_or_goes_is_neither_repaired_nor_told_to_rejoin(well, operation):
     seen = with_members(during(well, operation, 3, is_changing=True), *well.status.members[:2])
