@@ -75,10 +75,13 @@ class Injected:
         return {_POSITION} if self._kind and not self._kind.serves else set()
 
     def is_cured_by(self, step: Step) -> bool:
-        """Whether a step names the cause, and no other member."""
-        if not (self._kind and isinstance(step, Manual) and step.instance in {"", _NAME}):
+        """Whether a step names the cause, and blames no other member."""
+        if not (self._kind and isinstance(step, Manual)):
             return False
-        return bool(re.search(self._kind.cause, step.words))
+        # Without a third member, nothing shows at which end of their link the fault is.
+        is_other_end = _NAME in step.words and set(self._scene.cluster.members) in ({1, 3}, {2, 3})
+        is_located = step.instance in {"", _NAME} or is_other_end
+        return is_located and bool(re.search(self._kind.cause, step.words))
 
     def cure_in(self, error: str) -> Manual | None:
         """The step in an error that cures a fault which the status need not name."""

@@ -52,6 +52,8 @@ _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
         Edit("etcd_version", match[1]),
         UP,
     ),
+    # That step is for a host whose line was deleted, so only the second way applies.
+    r"-former\):(?=.*or restore its line)": lambda _: (UNDO, UP),
     rf"{_INSTANCE}Delete etcd_lost": lambda match: (Edit("etcd_lost", Change.DELETE, match[1]), UP),
     r"with --skip-unreachable": lambda _: (Command(f"{DESTROY.line} --skip-unreachable"),),
     rf"{_INSTANCE}To let it join again, raise etcd_rejoin": lambda match: (

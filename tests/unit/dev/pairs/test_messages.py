@@ -57,6 +57,15 @@ def test_counter_is_raised_for_the_instance_that_is_named_last_before_it():
     assert messages.cure(error) == (Edit("etcd_rejoin", Change.RAISE, "etcd-2"), UP)
 
 
+@pytest.mark.parametrize(
+    ("step", "first"),
+    [("lost", Edit("etcd_lost", Change.DELETE, "etcd-4")), ("former", messages.UNDO)],
+)
+def test_member_that_is_not_lost_gets_the_way_that_fits_the_edit(step, first):
+    error = f"(etcd-4-{step}): etcd-4 answers. Delete etcd_lost from its host, or restore its line"
+    assert messages.correction(error) == (first, UP)
+
+
 def test_warnings_are_no_part_of_a_refusal():
     text = "Diagnostics:\n  warning: or\n    undo this edit\n  error: no\n    reason\n"
     assert messages.errors_of(text) == "error: no reason"

@@ -13,6 +13,7 @@ from dev.pairs.faults import KINDS, Injected
 from dev.pairs.operations import FIRST
 from dev.pairs.scene import Scene, Story
 from dev.walk.invariants import Violation
+from etcd_component.advice.remedy import Action, Manual
 
 UP = {"kind": "command", "line": "pulumi up", "instance": ""}
 DONE, FAILED = Outcome(0, ""), Outcome(1, "error: no")
@@ -105,3 +106,13 @@ def test_fault_is_cured_by_a_step_that_names_its_cause():
 def test_fault_that_no_step_names_fails_the_cell(status, reason):
     with pytest.raises(Violation, match=reason):
         follow(FAILED, [status], fault=Fault.SMALL_MTU)
+
+
+@pytest.mark.parametrize(("cluster", "cures"), [(FIRST, False), (FIRST.without(1), True)])
+def test_other_end_of_a_cut_link_may_be_blamed_only_among_two_members(cluster, cures):
+    scene = Scripted([], [])
+    scene.story = Story([cluster])
+    injected = Injected(scene)
+    injected.begin(replace(KINDS[Fault.CUT_OFF], inject=lambda _: nullcontext()))
+    step = Manual(Action.MEND_NETWORK, "restore the network between etcd-2 and etcd-3", "etcd-2")
+    assert injected.is_cured_by(step) == cures
