@@ -174,6 +174,19 @@ class InstanceRecord(MachineRecord):
         return self.move.address or (self.origin[0] if self.origin else "")
 
     @property
+    def declared_address(self) -> str:
+        """The address that the last update wanted for it; empty if unknown."""
+        url = self.declared.peer_url if self.declared else ""
+        return url.removeprefix("https://").rpartition(":")[0].strip("[]")
+
+    @property
+    def is_moving(self) -> bool:
+        """Whether an update has given it an address that the cluster does not know yet."""
+        is_known = self.is_present and bool(self.address and self.declared_address)
+        awaits_claim = is_known and self.declared_address != self.address
+        return awaits_claim or self.move.count != self.move.announced
+
+    @property
     def located(self) -> str:
         """Its name and address, as the subject of a sentence."""
         return f"{self.name} ({self.address or 'address unknown'})"

@@ -182,6 +182,11 @@ def _situation(record: ClusterRecord) -> Situation:
     """During an adoption or a migration, the advice for a half-done destroy does not apply."""
     if record.adoption.is_pending or record.is_migrating:
         return replace(record.situation, under_way=record.under_way - {Operation.DESTROY})
+    is_moving = any(each.is_moving for each in _instances(record))
+    if is_moving and Operation.DESTROY not in record.under_way:
+        # For a plan, a move begins with the node's claim. The machine has moved before that.
+        under_way = (record.under_way - {Operation.RESTART}) | {Operation.MOVE}
+        return replace(record.situation, under_way=under_way)
     return record.situation
 
 
@@ -292,7 +297,6 @@ def _missing(applied: InstanceRecord) -> str:
 def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
     declared = _declared(applied)
     is_rejoining = applied.claim and applied.claim.counters.rejoin > applied.joined_with.rejoin
-    is_moving = applied.move.count != applied.move.announced
     return DesiredMember(
         applied.name,
         declared.client_url,
@@ -301,14 +305,22 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         declared.learner,
         files=_files(record, applied),
         data_dir=declared.data_dir,
-        login=applied.login or applied.claimed_with,
+        login=_login(applied) or applied.claimed_with,
         is_installed=applied.claim is not None,
-        is_changing=bool(applied.rollout is None or is_rejoining or is_moving),
+        is_changing=bool(applied.rollout is None or is_rejoining or applied.is_moving),
         is_adopted=applied.knows_adoption_finished,
         quota=0 if record.restoring else int(declared.quota),
         awaits_preflight=applied.has_agent and applied.claim is None,
         former_url="" if applied.is_rolled_out else _former_url(record, declared.client_url),
     )
+
+
+def _login(applied: InstanceRecord) -> Login | None:
+    """Return the login of its configuration, or during a move the one for its new address."""
+    login = applied.first_login
+    if not (login and applied.is_moving):
+        return applied.login
+    return replace(login, host=applied.declared_address) if login.host == applied.address else login
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:
@@ -320,14 +332,14 @@ def _former_url(record: ClusterRecord, url: str) -> str:
 
 def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
     declared = _declared(applied)
-    config, pki = applied.config, applied.pki
-    if not (applied.claim and pki and config and applied.login):
+    config, pki, login = applied.config, applied.pki, _login(applied)
+    if not (applied.claim and pki and config and login):
         return None
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
     has_agent = declared.program == applied.claim.agent
     labels = record.pki.revocations.labels
     return Files(
-        applied.login,
+        login,
         declared.program,
         declared.owner,
         declared.data_dir,

@@ -70,11 +70,8 @@ def _is_on_node(step: Step) -> bool:
 
 
 def _is_silent(member: str, report: Report) -> bool:
-    """Tell whether SSH has failed too. During a move, it may have tried the former address."""
-    has_failed = any(
-        each.type is NOT_INSPECTED and each.member == member for each in report.findings
-    )
-    return has_failed and Operation.MOVE not in report.situation.under_way
+    """Tell whether SSH has failed too."""
+    return any(each.type is NOT_INSPECTED and each.member == member for each in report.findings)
 
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
