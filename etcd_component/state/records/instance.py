@@ -174,17 +174,16 @@ class InstanceRecord(MachineRecord):
         return self.move.address or (self.origin[0] if self.origin else "")
 
     @property
-    def declared_address(self) -> str:
-        """The address that the last update wanted for it; empty if unknown."""
+    def awaits_move(self) -> bool:
+        """Whether the last update wanted another address for it, and ended before its claim."""
         url = self.declared.peer_url if self.declared else ""
-        return url.removeprefix("https://").rpartition(":")[0].strip("[]")
+        wanted = url.removeprefix("https://").rpartition(":")[0].strip("[]")
+        return self.is_present and bool(wanted) and self.address not in {"", wanted}
 
     @property
     def is_moving(self) -> bool:
         """Whether an update has given it an address that the cluster does not know yet."""
-        is_known = self.is_present and bool(self.address and self.declared_address)
-        awaits_claim = is_known and self.declared_address != self.address
-        return awaits_claim or self.move.count != self.move.announced
+        return self.awaits_move or self.move.count != self.move.announced
 
     @property
     def located(self) -> str:

@@ -78,6 +78,8 @@ class DesiredMember:
     """Whether its node is claimed."""
     is_changing: bool = False
     """Whether an unfinished update or destroy lets it join, rejoin, move or leave."""
+    may_have_new_login: bool = False
+    """Whether it moves, and the state may still have the login for its former address."""
     is_adopted: bool = False
     quota: int = 0
     """What the last update wanted for its present data, in bytes; 0 if that is unknown."""
@@ -308,6 +310,7 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         login=_login(applied) or applied.claimed_with,
         is_installed=applied.claim is not None,
         is_changing=bool(applied.rollout is None or is_rejoining or applied.is_moving),
+        may_have_new_login=applied.awaits_move and applied.first_login == applied.login,
         is_adopted=applied.knows_adoption_finished,
         quota=0 if record.restoring else int(declared.quota),
         awaits_preflight=applied.has_agent and applied.claim is None,
@@ -316,11 +319,8 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
 
 
 def _login(applied: InstanceRecord) -> Login | None:
-    """Return the login of its configuration, or during a move the one for its new address."""
-    login = applied.first_login
-    if not (login and applied.is_moving):
-        return applied.login
-    return replace(login, host=applied.declared_address) if login.host == applied.address else login
+    """Return the login of its configuration, or during a move the last one that has worked."""
+    return applied.first_login if applied.is_moving and applied.first_login else applied.login
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:

@@ -70,8 +70,13 @@ def _is_on_node(step: Step) -> bool:
 
 
 def _is_silent(member: str, report: Report) -> bool:
-    """Tell whether SSH has failed too."""
-    return any(each.type is NOT_INSPECTED and each.member == member for each in report.findings)
+    """Tell whether SSH has failed too, at an address that the machine is known to have."""
+    has_failed = any(
+        each.type is NOT_INSPECTED and each.member == member for each in report.findings
+    )
+    return has_failed and not any(
+        each.name == member and each.may_have_new_login for each in report.cluster.members
+    )
 
 
 def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:

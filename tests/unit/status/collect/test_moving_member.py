@@ -27,14 +27,16 @@ def read(state):
     return cluster
 
 
-def test_each_node_is_inspected_at_the_address_of_its_member(clusters):
+def test_each_node_is_inspected_with_the_last_login_that_has_worked(clusters):
     for point, cluster in clusters.items():
         hosts = {each.name: {each.login.host, each.files.login.host} for each in cluster.members}
         assert hosts == {
             "etcd-1": {"10.10.10.10"},
-            "etcd-2": {"10.10.10.99"},
+            "etcd-2": {"10.10.10.11" if point == "begun" else "10.10.10.99"},
             "etcd-3": {"10.10.10.12"},
         }, point
+        unsure = [each.name for each in cluster.members if each.may_have_new_login]
+        assert unsure == (["etcd-2"] if point == "begun" else []), point
 
 
 @pytest.mark.parametrize("point", ["begun", "after etcd-2-login", "after etcd-2-node"])

@@ -235,6 +235,11 @@ def test_a_new_machine_that_was_not_reached_yet_is_not_taken_for_off(well):
     assert fix.steps_of(analyze(seen)) == (UP,)
 
 
+def test_a_move_is_finished_although_the_former_address_is_silent(well):
+    seen = off(during(well, Operation.MOVE, 3, is_changing=True, may_have_new_login=True), 3)
+    assert fix.steps_of(analyze(seen)) == (UP,)
+
+
 @pytest.mark.parametrize("seq", [2, 3])
 def test_a_machine_that_is_off_is_started_before_a_move_is_finished(well, seq):
     seen = off(during(well, Operation.MOVE, 3, is_changing=True), seq)
