@@ -82,6 +82,12 @@ createrepo_c -q --update /srv/repository
 """
     UPGRADE = "dnf -y --refresh upgrade; dnf -y distro-sync"
     HOLDS = "cat /etc/dnf/dnf.conf"
+    INSTALL_DEPENDENT = r"""
+cd /srv; printf '%s\n' 'Name: site' 'Version: 1' 'Release: 1' 'Summary: site' 'License: MIT' \
+  'Requires: etcd' %description %files >site.spec
+rpmbuild --quiet -bb -D '_topdir /srv/site' site.spec; rpm -i site/RPMS/*/*.rpm
+"""
+    DEPENDENT = "rpm -q --queryformat '%{name}' site"
 
 
 _DEB = """
@@ -120,6 +126,13 @@ build etcd-server $version-1 routine \
 """
     UPGRADE = "apt-get update; apt-get -y dist-upgrade"
     HOLDS = "apt-mark showhold"
+    INSTALL_DEPENDENT = r"""
+cd /srv; mkdir -p site/DEBIAN
+printf '%s\n' 'Package: site' 'Version: 1' 'Architecture: all' 'Depends: etcd-client | etcd' \
+  'Maintainer: tests <tests@example.org>' 'Description: test' >site/DEBIAN/control
+dpkg-deb --build site; dpkg -i site.deb
+"""
+    DEPENDENT = "dpkg-query -W -f '${Package}' site"
 
 
 class Pigsty(Debian):

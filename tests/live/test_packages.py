@@ -84,6 +84,18 @@ def test_only_an_update_changes_or_restarts_etcd(nodes, project, connect, machin
     assert holds(machines) == theirs
 
 
+def test_a_destroy_leaves_packages_that_others_depend_on(nodes, project, machines):
+    settings = {"etcd_install": "package", "etcd_version": OLD, "etcd_rm_pkg": True}
+    stack = project.stack(inventory(nodes, 3, **settings))
+    stack.up()
+    on_all(machines, lambda each: each.shell(each.INSTALL_DEPENDENT))
+
+    stack.destroy()
+
+    assert on_all(machines, lambda each: each.shell(each.DEPENDENT)) == ["site"] * 3
+    assert installed(machines) == [OLD] * 3
+
+
 @pytest.mark.feature("install", "release-0.5")
 def test_nodes_of_release_0_5_get_the_hold_without_a_restart(nodes, project, connect, machines):
     rpm, pigsty, _ = machines

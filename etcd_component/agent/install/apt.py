@@ -114,8 +114,9 @@ class Apt:
             warn(f"{name} is still held; run `apt-mark unhold {name}`")
 
     def remove(self, names: Sequence[str]) -> process.Done:
-        """Remove the packages with their configuration."""
-        return packages.run("apt-get", "purge", *names)
+        """Purge the packages, unless others need them: apt would purge those too."""
+        trial = process.run("dpkg", "--no-act", "--purge", *names)
+        return packages.run("apt-get", "purge", *names) if trial.ok else trial
 
 
 def _field(name: str, field: str) -> str:

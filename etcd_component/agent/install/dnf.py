@@ -5,6 +5,7 @@ The hold is an exclusion in dnf.conf, which dnf 4 and 5 obey without any plugin.
 
 from __future__ import annotations
 
+import os
 import re
 import stat
 from fnmatch import fnmatchcase
@@ -25,8 +26,12 @@ _OURS = "etc[d]"
 """This pattern matches only `etcd`. Its spelling tells it from an exclusion of the user's."""
 _COMMENT = "# etcd-node excludes etcd, so that only `pulumi up` changes its version.\n"
 _OWN_LINE = f"excludepkgs={_OURS}\n"
-_MAIN = re.compile(r"^\[main\].*\n((?:(?!\[).*\n)*)", re.MULTILINE)
+_OWN_TEXT = re.compile(
+    rf"{re.escape(_OWN_LINE)}(?![ \t]+\S)|{re.escape(_OURS)}[ ,]*|{re.escape(_COMMENT)}"
+)
+_MAIN = re.compile(r"^(?:\xef\xbb\xbf)?[ \t]*\[main\].*\n((?:(?!\[).*\n)*)", re.MULTILINE)
 _EXCLUSION = re.compile(r"^exclude(?:pkgs)?[ \t]*=[ \t]*(.*(?:\n[ \t]+[^\s#;].*)*)", re.MULTILINE)
+_QUOTES = "\"'"
 _ANY_BYTES = "latin-1"
 
 
@@ -67,16 +72,18 @@ class Dnf:
 
     def is_held(self, name: str) -> bool:
         """Return whether upgrades of the machine leave the package out."""
-        return any(
-            fnmatchcase(name, each) for line in _exclusions(_read()) for each in _items(line)
-        )
+        patterns: list[str] = []
+        for items in map(_items, _in_effect(_read())):
+            patterns = [*patterns, *items] if items else []  # An empty value clears the list.
+        return any(_matches(each, name) for each in patterns)
 
     def hold(self, _name: str) -> None:
         """Have upgrades of the machine leave the package out. Raises Refusal."""
-        text = _read()
-        if lines := _exclusions(text):
+        text = _OWN_TEXT.sub("", _read())
+        if lines := _in_effect(text):
             # A second line with the same key would replace the user's.
             start, value = lines[-1].start(), lines[-1].start(1)
+            value += text[value] in _QUOTES
             _write(f"{text[:start]}{_COMMENT}{text[start:value]}{_OURS} {text[value:]}")
         elif main := _MAIN.search(text):
             _write(f"{text[: main.end()]}{_COMMENT}{_OWN_LINE}{text[main.end() :]}")
@@ -85,14 +92,14 @@ class Dnf:
 
     def release(self, _name: str) -> None:
         """Take out of dnf.conf what `hold` has put in. Raises Refusal."""
-        ours = rf"{re.escape(_OWN_LINE)}(?![ \t]+\S)|{re.escape(_OURS)}[ ,]*|{re.escape(_COMMENT)}"
-        text, count = re.subn(ours, "", _read())
+        text, count = _OWN_TEXT.subn("", _read())
         if count:
             _write(text)
 
     def remove(self, names: Sequence[str]) -> process.Done:
-        """Remove the packages."""
-        return packages.run("dnf", "-y", "-q", "remove", *names)
+        """Remove the packages, unless others need them: dnf would remove those too."""
+        trial = process.run("rpm", "--test", "--erase", *names)
+        return packages.run("dnf", "-y", "-q", "remove", *names) if trial.ok else trial
 
 
 def _query(work: Path, *words: str) -> list[str]:
@@ -117,7 +124,7 @@ def _without_hold(work: Path) -> str:
     """Return the option for a copy of dnf.conf that has every exclusion but those of etcd."""
     text = _read()
     for line in reversed(_exclusions(text)):
-        others = " ".join(each for each in _items(line) if not fnmatchcase(_NAME, each))
+        others = " ".join(each for each in _items(line) if not _matches(each, _NAME))
         # An empty value would clear the exclusions of other lines and files.
         text = text[: line.start(1 if others else 0)] + others + text[line.end() :]
     files.atomic_write(work / "dnf.conf", text.encode(_ANY_BYTES), 0o600)
@@ -129,8 +136,17 @@ def _exclusions(text: str) -> list[re.Match[str]]:
     return [line for main in sections for line in _EXCLUSION.finditer(text, *main.span(1))]
 
 
+def _in_effect(text: str) -> list[re.Match[str]]:
+    """Return the exclusions in the order in which dnf applies them: the last one of each key."""
+    return [*{line[0].partition("=")[0].strip(): line for line in _exclusions(text)}.values()]
+
+
 def _items(line: re.Match[str]) -> list[str]:
-    return line[1].replace(",", " ").split()
+    return line[1].strip().strip(_QUOTES).replace(",", " ").split()
+
+
+def _matches(pattern: str, name: str) -> bool:
+    return any(fnmatchcase(each, pattern) for each in (name, f"{name}.{os.uname().machine}"))
 
 
 def _read() -> str:

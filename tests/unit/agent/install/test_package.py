@@ -212,6 +212,11 @@ def test_dnf_changes_nothing_without_the_wanted_version(system, manager, status,
         ("[main]\n#exclude=etcd\n[a]\nexclude=etcd\n", "excludepkgs=etc[d]\n[a]\nexclude=etcd\n"),
         ("[main]\nexclude = kernel*,\n  patroni\n", "exclude = etc[d] kernel*,\n  patroni\n"),
         ("[main]\nexclude=a\nexcludepkgs=\n", "exclude=a\nexcludepkgs=etc[d] \n"),
+        ('[main]\nexclude="postgresql* a"\n', 'exclude="etc[d] postgresql* a"\n'),
+        ("\ufeff[main]\nexcludepkgs=postgresql*\n", "excludepkgs=etc[d] postgresql*\n"),
+        (" [main]\nexcludepkgs=postgresql*\n", "excludepkgs=etc[d] postgresql*\n"),
+        ("[main]\nexclude=etcd\nexclude=a\n", "exclude=etcd\nexclude=etc[d] a\n"),
+        ("[main]\nexclude=etcd\nexcludepkgs=\n", "exclude=etcd\nexcludepkgs=etc[d] \n"),
     ],
 )
 def test_dnfs_configuration_is_as_before_after_an_uninstall(system, manager, theirs, held):
@@ -225,8 +230,36 @@ def test_dnfs_configuration_is_as_before_after_an_uninstall(system, manager, the
     assert dnf.CONFIGURATION.stat().st_mode & 0o777 == 0o600
 
 
-def test_users_exclusion_of_etcd_is_passed_over_and_stays(system, manager):
-    theirs = "[main]\nexclude=kernel*,\n etcd*\nexcludepkgs=etcd\n"
+def test_hold_that_a_later_line_has_replaced_is_renewed(system, manager):
+    manager.use_dnf("[main]\n")
+    system.run(INSTALL)
+    dnf.CONFIGURATION.write_text(f"{dnf.CONFIGURATION.read_text()}excludepkgs=kernel*\n")
+    package.reconcile_hold(system.paths, "package")
+    assert dnf.CONFIGURATION.read_text() == f"[main]\n{dnf._COMMENT}excludepkgs=etc[d] kernel*\n"
+
+
+@pytest.mark.parametrize("trial", ["dpkg --no-act", "rpm --test"])
+def test_package_that_another_one_needs_is_not_removed(system, manager, trial, capsys):
+    if trial.startswith("rpm"):
+        manager.use_dnf()
+    system.run(INSTALL)
+    system.answer(trial, status=1)
+    package.release()
+    package.remove()
+    assert not system.has_run("apt-get purge")
+    assert not system.has_run("dnf remove")
+    assert "could not be removed" in "".join(capsys.readouterr())
+
+
+@pytest.mark.parametrize(
+    "theirs",
+    [
+        "[main]\nexclude=kernel*,\n etcd*\nexcludepkgs=etcd\n",
+        "[main]\nexclude='kernel* etcd'\n",
+        f"[main]\nexclude=kernel* etcd.{os.uname().machine}\n",
+    ],
+)
+def test_users_exclusion_of_etcd_is_passed_over_and_stays(system, manager, theirs):
     manager.use_dnf(theirs)
     system.run(INSTALL)
     dnf._without_hold(system.home)
