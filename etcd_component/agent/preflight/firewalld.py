@@ -19,6 +19,9 @@ _UNKNOWN_OPTION = 2
 """The exit status of a firewalld before 0.9 when it is asked for policies."""
 _FIRST_PRIORITY = -32768
 _TCP = {"tcp", "6"}
+_MAC = re.compile(r"\w\w(:\w\w){5}")
+_BLOCKLISTS = {"block", "drop"}
+"""The sources of these zones are banned, so they are no clients."""
 
 
 class UnreadableError(Exception):
@@ -66,7 +69,8 @@ class _Configuration:
         for port in sorted(ports):
             verdicts = [self._verdict(zone, origin, port) for zone in self._zones(origin)]
             if not any(each.accepts for each in verdicts):
-                for each in dict.fromkeys(verdicts):
+                others = (each for each in verdicts[1:] if each.section.name not in _BLOCKLISTS)
+                for each in dict.fromkeys([verdicts[0], *others]):
                     denials.setdefault(each, []).append(port)
         return denials
 
@@ -89,7 +93,13 @@ class _Configuration:
         met += [zone for zone in zones if zone.name == self._default_zone]
         if not met:
             raise UnreadableError(" ".join([*self.command, f"--info-zone={self._default_zone}"]))
-        return [met[0], *(zone for zone in zones if zone.words("sources") and not origin.source)]
+        others = [] if origin.source else [it for it in zones if self._is_for(it, origin.family)]
+        return [met[0], *others]
+
+    def _is_for(self, zone: _Section, family: str) -> bool:
+        """Return whether a zone has sources of an address family."""
+        entries = (each for source in zone.words("sources") for each in self._entries(source))
+        return any((":" in each) == (family == "ipv6") or _MAC.fullmatch(each) for each in entries)
 
     def _verdict(self, zone: _Section, origin: Origin, port: int) -> _Verdict:
         """Apply the early policies, the zone's rules, the late policies, and the zone's target."""
@@ -154,9 +164,11 @@ class _Configuration:
         )
 
     def _has(self, source: str, address: str) -> bool:
+        return any(contains(each, address) for each in self._entries(source))
+
+    def _entries(self, source: str) -> list[str]:
         kind, _, name = source.partition(":")
-        entries = self._info(kind, name).words("entries") if kind == "ipset" else [source]
-        return any(contains(each, address) for each in entries)
+        return self._info(kind, name).words("entries") if kind == "ipset" else [source]
 
     def _info(self, kind: str, name: str) -> _Section:
         return _Section(kind, self._ask(f"--info-{kind}={name}"))

@@ -227,6 +227,16 @@ def test_a_client_may_be_in_any_zone_that_has_sources(firewalld):
     assert ("--zone=public" in text, "--zone=work" in text, "2380" in text) == (True, True, False)
 
 
+def test_clients_are_neither_on_a_blocklist_nor_of_another_address_family(firewalld):
+    alone = {"peers": "", "has_joined": False}
+    text = firewalld("public\ndrop; target: DROP; sources: 203.0.113.0/24", **alone)
+    assert ("--zone=public" in text, "--zone=drop" in text) == (True, False)
+    for sources in ("10.0.0.0/8", "ipset:peers"):
+        zones = f"public\n{TRUSTED}; sources: {sources}"
+        assert firewalld(zones, **alone) == ""
+        assert "to all clients" in firewalld(zones, address="fd00::1", **alone)
+
+
 @pytest.mark.parametrize("zones", ["public; services: unknown", ""])
 def test_rules_that_cannot_be_read_get_no_advice(firewalld, zones):
     assert firewalld(zones).startswith("firewalld's rules are unchecked")
