@@ -307,7 +307,7 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         declared.learner,
         files=_files(record, applied),
         data_dir=declared.data_dir,
-        login=_login(applied) or applied.claimed_with,
+        login=_login(applied),
         is_installed=applied.claim is not None,
         is_changing=bool(applied.rollout is None or is_rejoining or applied.is_moving),
         may_have_new_login=applied.awaits_move and applied.first_login == applied.login,
@@ -319,8 +319,12 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
 
 
 def _login(applied: InstanceRecord) -> Login | None:
-    """Return the login of its configuration, or during a move the last one that has worked."""
-    return applied.first_login if applied.is_moving and applied.first_login else applied.login
+    """Return the last login that has worked, if any."""
+    if applied.lost and not (applied.claim and applied.claim.agent):
+        return None  # Its steps were recorded without running, and have no key.
+    if applied.is_moving and applied.first_login:
+        return applied.first_login
+    return applied.login or applied.claimed_with
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:

@@ -200,6 +200,20 @@ def test_a_cluster_that_was_not_created_completely_is_reported(
         assert text.endswith("\nFix: run `pulumi up`.\n")
 
 
+def test_a_machine_that_was_lost_before_its_claim_is_not_inspected() -> None:
+    declared = cluster(3)
+    lost = dataclasses.replace(declared.instances[2], lost=True)
+    state = exported(dataclasses.replace(declared, instances=(*declared.instances[:2], lost)))
+    for resource in state["resources"]:
+        resource["retainOnDelete"] = "::etcd-3" in resource["urn"]
+    (found,) = desired.read(without(state, "::etcd-3-lost"), "test")
+    assert {each.name: bool(each.login) for each in found.members} == {
+        "etcd-1": True,
+        "etcd-2": True,
+        "etcd-3": False,
+    }
+
+
 def test_lost_members_and_pending_deletions_are_ignored() -> None:
     declared = cluster(3)
     lost = dataclasses.replace(declared.instances[2], lost=True)
