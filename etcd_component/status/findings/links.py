@@ -3,6 +3,7 @@
 from dataclasses import replace
 from hashlib import sha256
 from itertools import combinations
+from urllib.parse import urlsplit
 
 from etcd_component.shared.diagnosis.links import TLS_FAILED, Network
 from etcd_component.shared.diagnosis.network import broken_pairs
@@ -14,12 +15,19 @@ def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
     members = [row for row in rows if not (row.is_unlisted or (row.facts and row.facts.is_fenced))]
     names = {row.name for row in members}
     certified = {row.name for row in members if _has_sound_certificates(row)}
+    # Until a move is announced, the others still call the former address.
+    new_hosts = {
+        row.name: urlsplit(row.declared.peer_url).hostname
+        for row in members
+        if row.declared and row.is_changing
+    }
 
     def counted(name: str, network: Network) -> Network:
         kept = (
             link
             for link in network.links
             if {name, link.name} <= (certified if link.outcome == TLS_FAILED else names)
+            and link.host == new_hosts.get(link.name, link.host)
         )
         return replace(network, links=tuple(kept))
 

@@ -12,11 +12,12 @@ from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
 from tests.unit.plans import stack_plan_of
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
-from tests.unit.status.observations import plain_certificates, with_facts, with_status
+from tests.unit.status.observations import during, plain_certificates, with_facts, with_status
 
 __all__ = ["observation", "plain_certificates", "predict", "previous", "state"]
 
@@ -116,6 +117,14 @@ def test_modified_certificate_is_not_reported_twice(observation):
     found = readings(3, failing("31", links.TLS_FAILED))
     report = analyze(with_facts(seen(observation, {}), 3, readings=found, ca="other"))
     assert [each.key for each in report.findings] == ["ca"]
+
+
+def test_calls_to_the_former_address_of_a_moving_member_show_no_fault(observation):
+    unanswered = seen(observation, failing("13 23", links.NO_ROUTE, PORTS))
+    for host, is_fault in (("m3", True), ("new", False)):
+        url = f"https://{host}:{PEER}"
+        report = analyze(during(unanswered, Operation.MOVE, 3, is_changing=True, peer_url=url))
+        assert ("peer-unreachable" in [each.key for each in report.findings]) == is_fault
 
 
 @pytest.mark.parametrize(("lacks", "words"), [(False, "cannot reach"), (True, "no interface")])
