@@ -75,8 +75,16 @@ def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
             yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
         elif operation is Operation.DESTROY:
             yield _destroy(view.cluster, rows)
-        else:
+        elif not _is_ended_by_hand_back(operation, situation):
             yield _update(operation, rows, situation, view.findings)
+
+
+def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
+    """Tell whether the update needs a member that the former tool has again."""
+    if operation is Operation.SHRINK:
+        return False  # Members that joined after the adoption have to leave first.
+    ruling = table.during(Operation.HAND_BACK, operation, is_irreversible=True)
+    return Operation.HAND_BACK in situation.irreversible and ruling.is_refused
 
 
 def _update(

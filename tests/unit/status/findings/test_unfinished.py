@@ -198,6 +198,17 @@ def test_what_only_a_node_shows_is_a_note_and_explains_nothing(well):
     assert analyze(seen).findings[0].note
 
 
+@pytest.mark.parametrize(
+    "operation",
+    [Operation.RESTART, Operation.UPGRADE, Operation.CA_ROTATION, Operation.PASSWORD_ROTATION],
+)
+def test_an_update_that_has_failed_at_a_handed_back_member_is_not_repeated(well, operation):
+    seen = during(well, operation, 1, 2, 3, is_adopted=True)
+    seen = replace(seen, facts={**seen.facts, "etcd-1": Facts("", "", "none", data="whole")})
+    steps = fix.steps_of(analyze(seen))
+    assert ([step.instance for step in steps], steps[-1]) == (["etcd-2", "etcd-3", ""], DESTROY)
+
+
 def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     members = tuple(replace(member, is_adopted=True) for member in well.cluster.members)
     bare = {**well.facts, "etcd-1": Facts("", "", "none", data="whole")}
