@@ -166,15 +166,19 @@ class Watch:
         (last,) = self._unchanged
         if not self._restarts:
             self._reconnect(hosts)
-        staying = hosts
+        pending, staying = hosts, hosts
         for _ in range(_ROUNDS):
-            staying = self._divert(last, staying)
+            returned = self._divert(last, pending)
+            staying = staying & returned
             seen = self._look()
-            if not staying:
+            arrived = {host for each in seen.values() for host in each.connected} - returned
+            # On a busy machine, Patroni may reconnect only after the diversion has ended.
+            pending = pending - arrived
+            if not pending:
                 break
-        else:
+        if staying:
             self._explain_return(staying, seen)
-        return {host for each in seen.values() for host in each.connected} - staying
+        return arrived
 
     def _reconnect(self, hosts: set[str]) -> None:
         """Make the hosts reconnect, and give up if even the unchanged member rejects them."""

@@ -99,6 +99,24 @@ def test_a_change_without_restarts_is_tried_on_the_replicas_first(at):
     Site(at=at).install()
 
 
+class BusySite(Site):
+    """Each Patroni reconnects too late for its first diversion, and so stays where it was."""
+
+    def handshakes(self, names, hosts, action=LOOK):
+        if action == DIVERT and self.disturbed.isdisjoint(hosts):
+            self.disturbed.update(hosts)
+            action = LOOK
+        return super().handshakes(names, hosts, action)
+
+
+def test_a_patroni_that_reconnects_slowly_is_tried_again():
+    with pytest.raises(RejectedError, match="primary"):
+        BusySite("primary").roll_out()
+    site = BusySite()
+    site.roll_out()
+    assert site.changed == [*NAMES]
+
+
 def test_a_second_update_gets_no_further_than_the_first():
     site = Site("primary", at="etcd-2")
     with pytest.raises(RejectedError):
