@@ -9,6 +9,29 @@ from pathlib import Path
 import asyncssh
 
 
+class _Forwarder(asyncssh.SSHForwarder):
+    """Closes its channel once both sides have ended, as sshd does.
+
+    Under `nohup`, `ssh` cannot end the process that it has started for a bastion. That process
+    keeps standard error open for as long as its channel is.
+    """
+
+    def eof_received(self) -> bool:
+        is_half_open = super().eof_received()
+        if not is_half_open:
+            self.close()
+        return is_half_open
+
+
+async def _forward(host: str, port: int) -> _Forwarder:
+    loop = asyncio.get_running_loop()
+    try:
+        _, destination = await loop.create_connection(asyncssh.SSHForwarder, host, port)
+    except OSError as error:
+        raise asyncssh.ChannelOpenError(asyncssh.OPEN_CONNECT_FAILED, str(error)) from None
+    return _Forwarder(destination)
+
+
 class Server:
     """An SSH server on loopback, with its authorized keys."""
 
@@ -57,8 +80,8 @@ class Server:
                 self._conn.set_authorized_keys(authorized)
                 return True
 
-            def connection_requested(self, *destination: object) -> bool:
-                return True
+            def connection_requested(self, host: str, port: int, *origin: object):
+                return _forward(host, port)
 
         return Authenticator()
 
