@@ -226,6 +226,8 @@ class Host:
             feed.cancel()
             self.running -= 1
             _kill(child, signal.SIGKILL)
+            # Otherwise the garbage collector closes its pipes, after the event loop has ended.
+            await child.communicate()
         if status < 0:
             process.exit_with_signal({9: "KILL", 15: "TERM"}[-status])
         else:
