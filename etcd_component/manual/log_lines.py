@@ -13,11 +13,14 @@ _LONGEST_QUESTION: Final = 8
 
 
 def _messages() -> list[list[str]]:
-    """The words of each message that the page on troubleshooting explains."""
+    """The words of each message that the page on troubleshooting explains.
+
+    Its parts count on their own, because values differ and readers omit a prefix such as `x509:`.
+    """
     page = pages.by_path().get(_PAGE)
     quotes = map("".join, _QUOTE_OR_HEADING.findall(page.text if page else ""))
     messages = (each for each in quotes if not _COMMAND_OR_SETTING.match(each))
-    return [words.words(part) for each in messages for part in each.split("…")]
+    return [words.words(part) for each in messages for part in re.split("…|: ", each)]
 
 
 def known_message(typed: str) -> str | None:
