@@ -67,6 +67,7 @@ SYNONYMS: Final = (
     "upgrade update",
     "downgrade rollback",
     "undo revert rollback",
+    "previous earlier older former",
     "renew rotate regenerate extend",
     "change modify edit reset tune",
     "raise increase higher",

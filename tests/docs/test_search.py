@@ -68,6 +68,13 @@ FIRST = {
     "go from 3 to 5 nodes": "members",
     "can I run etcd on the same hosts as postgres": "sizing",
     "OS patching without downtime": "reboot",
+    "selinux denied": "nodes",
+    "Permission denied (publickey)": "nodes",
+    "migrate from pigsty": "from-pigsty",
+    "force-new-cluster": "restore",
+    "PITR": "restore",
+    "transfer leadership": "members",
+    "certificate is valid for 127.0.0.1, not 10.0.0.5": "troubleshooting",
     "Dec 21 07:41:09 db-1 patroni[812]: INFO: waiting on etcd": "troubleshooting",
 }
 """By each question, the pages of which one must come first."""
@@ -95,6 +102,7 @@ def test_the_answer_comes_first(question, sections):
     [
         ("Request to server https://db-1:2379 failed: Connection refused", "connection refused"),
         ("warn: apply request took too long, 310ms", "apply request took too long"),
+        ("certificate is valid for db-1, not db-2", "certificate is valid for"),
         ("ssh permission denied", None),
         ("etcd-cluster up prod hangs", None),
         ("why does nothing listen on 127.0.0.1:2379 of my node", None),
