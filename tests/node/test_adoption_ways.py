@@ -24,7 +24,7 @@ from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.advised_ways import pattern_of
 from tests.node.adoption import NEW, inspect, losing_no_write, planned
 from tests.node.members import eventually
-from tests.unit.exported import record_of
+from tests.unit.plans import plan_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 
@@ -251,7 +251,7 @@ def test_a_forced_member_and_a_certificate_that_cannot_be_kept(nodes, inspector)
     inventory = yaml.safe_load(done.stdout)
     inventory["etcd"]["vars"]["etcd_ca_key"] = former.ca_key
     plan = planned(nodes, inventory)
-    assert [*inspected(record_of(NEW), plan.clusters[0], plan.checksums).waiting] == ["etcd-1"]
+    assert [*inspected(plan_of(NEW, plan.clusters[0]), plan.checksums).waiting] == ["etcd-1"]
 
 
 def fill(former) -> None:
