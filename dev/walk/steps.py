@@ -107,13 +107,16 @@ class Walk:
         """A small cluster."""
         size = random.choice((1, 2, 3, 3, 3))
         fault = Fault.draw([*range(size)], random) if random.random() < _FAULTY else None
+        version = random.choice(ASCENDING)
+        # With etcd 3.5, release 0.2 sometimes leaves a member without a user's role.
+        oldest = "0.3" if version.startswith("3.5.") else "0.2"
         return cls(
             seed,
             size,
-            random.choice(ASCENDING),
+            version,
             watchable,
             fault,
-            release=random.choice(("", "0.2")),
+            release=random.choice(("", oldest)),
             backups=random.choice((True, True, False)),
             safeguard=random.choice((True, False, False, False)),
             own_ca=random.choice((True, False, False)),

@@ -77,6 +77,12 @@ def test_some_walks_begin_with_a_cluster_of_pigsty() -> None:
     assert drawn == {walk, replace(walk, adopted=True, release="")}
 
 
+def test_no_walk_begins_with_a_release_that_can_damage_its_new_cluster() -> None:
+    walks = [Walk.begin(seed, Random(seed), watchable=False) for seed in range(100)]
+    starts = {(walk.version.rpartition(".")[0], walk.release) for walk in walks if walk.release}
+    assert starts == {("3.5", "0.3"), ("3.6", "0.2"), ("3.7", "0.2")}
+
+
 def test_the_same_seed_draws_the_same_walk() -> None:
     assert list(walked(3, 100)) == list(walked(3, 100))
 
