@@ -7,7 +7,9 @@ one attempt is reset: after a second one, Patroni could find that no member answ
 
 from __future__ import annotations
 
+import os
 import time
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import sockets
@@ -16,11 +18,29 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
 _PAUSE = 0.001
+_PAUSE_PER_LISTING = 2
+"""After a slow listing, the pause is this many times as long, so that no other program starves."""
 _RECONNECT_SECONDS = 1.0
 """A connection that has no successor after this time was idle."""
 _RETURN_SECONDS = 0.7
 """A client of gRPC, such as vip-manager, uses all members, and returns after 0.8 s or more."""
 _SECONDS = 60
+
+
+@contextmanager
+def _real_time_priority() -> Iterator[None]:
+    """Run before all ordinary processes, unless a container or a cgroup forbids that.
+
+    A TLS handshake takes a few milliseconds, and a busy machine lets an ordinary process wait for
+    longer. The reset would then hit an established connection, and the client would come back.
+    """
+    with suppress(OSError):
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    try:
+        yield
+    finally:
+        with suppress(OSError):
+            os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
 
 
 class Diversion:
@@ -32,16 +52,23 @@ class Diversion:
         self._present = connections()
         self._known = {each.identity for each in self._present}
         self._returned: set[str] = set()
+        self._pause = _PAUSE
 
     def run(self) -> set[str]:
         """Return the addresses that came straight back, or were not finished. Raises OSError."""
         pending = {each.remote[0]: self._divert(each.remote[0]) for each in self._present}
         end = time.monotonic() + _SECONDS
-        while pending and time.monotonic() < end:
-            pending = {address: steps for address, steps in pending.items() if next(steps, False)}
-            time.sleep(_PAUSE)
-            self._present = self._list()
+        with _real_time_priority():
+            while pending and time.monotonic() < end:
+                pending = {each: steps for each, steps in pending.items() if next(steps, False)}
+                self._list_again()
         return {*self._returned, *pending}
+
+    def _list_again(self) -> None:
+        time.sleep(self._pause)
+        began = time.monotonic()
+        self._present = self._list()
+        self._pause = max(_PAUSE, _PAUSE_PER_LISTING * (time.monotonic() - began))
 
     def _divert(self, address: str) -> Iterator[bool]:
         """Divert one address. This yields whenever it needs a newer list of connections."""
