@@ -87,6 +87,7 @@ def test_a_yaml_program_runs_clusters(nodes, project, stack, etcdctl):
 
 
 def test_an_update_of_a_yaml_program_compares_the_primaries(nodes, project, stack, etcdctl):
+    stack.name = "compared"
     directory = stack.project.program
     subprocess.run(["pulumi", "install"], cwd=directory, env=project.environment, check=True)
     stack.pulumi("stack", "init", stack.name)
