@@ -14,6 +14,7 @@ from dev.walk.faults import Fault
 from dev.walk.model import Cluster, initial_variables
 from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import Plan
+from etcd_component.etcd_api.versions import minor_of
 
 _FAULTY = 0.4
 """Part of all updates during which something fails."""
@@ -109,7 +110,7 @@ class Walk:
         fault = Fault.draw([*range(size)], random) if random.random() < _FAULTY else None
         version = random.choice(ASCENDING)
         # With etcd 3.5, release 0.2 sometimes leaves a member without a user's role.
-        oldest = "0.3" if version.startswith("3.5.") else "0.2"
+        oldest = "0.3" if minor_of(version) == "3.5" else "0.2"
         return cls(
             seed,
             size,

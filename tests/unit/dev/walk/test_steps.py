@@ -14,6 +14,7 @@ from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import REASONS, Source
 from dev.walk.steps import Step, Walk
 from dev.walk.story import story
+from etcd_component.etcd_api.versions import minor_of
 from tests.unit.dev.walk.drawing import ADDRESSES, walked
 
 CHECKOUT = Path(__file__).parents[4]
@@ -79,7 +80,7 @@ def test_some_walks_begin_with_a_cluster_of_pigsty() -> None:
 
 def test_no_walk_begins_with_a_release_that_can_damage_its_new_cluster() -> None:
     walks = [Walk.begin(seed, Random(seed), watchable=False) for seed in range(100)]
-    starts = {(walk.version.rpartition(".")[0], walk.release) for walk in walks if walk.release}
+    starts = {(minor_of(walk.version), walk.release) for walk in walks if walk.release}
     assert starts == {("3.5", "0.3"), ("3.6", "0.2"), ("3.7", "0.2")}
 
 
