@@ -19,6 +19,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.restore.kept_data import TIME_SUFFIX
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import how_old, utc
@@ -179,7 +180,7 @@ def _latest(
 
 def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:
     """Members stop one after another, or were down, so their copies differ."""
-    named = re.compile(rf"{re.escape(name)}(-\d{{8}}-\d{{6}}(-\d+)?)?")
+    named = re.compile(rf"{re.escape(name)}({TIME_SUFFIX})?")
     copies = [each for each in found if named.fullmatch(each.entry.name)]
     whole = [each for each in copies if not each.entry.fault]
     doubts = [*_faults(copies), *gaps]

@@ -73,7 +73,8 @@ def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, e
     app("put", "/app/before", "1")
     for number in range(FIRST, FIRST + 3):
         # What two restores leave.
-        shell(nodes, number, f"echo 2 >{ETC}/restored; mkdir /data/etcd/member.before-restore-1-0")
+        shell(nodes, number, f"echo 2 >{ETC}/restored")
+        shell(nodes, number, "mkdir /data/etcd/member.before-restore-1-20260101-120000")
 
     stack = adopt_with_client(project, lost.output("user_passwords")["app"])
 
@@ -95,7 +96,7 @@ def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, e
     stack.edit(etcd_restore={"from": "latest", "number": 1})
     stack.up()
     assert keys(root) == ["/app/adopted", "/app/before"]
-    assert shell(nodes, FIRST, "ls -d /data/etcd/member.before-restore-0-0")
+    assert shell(nodes, FIRST, "ls -d /data/etcd/member.before-restore-0-20260101-120000")
 
     rejoin_third(nodes, stack)
     root.assert_one_healthy_cluster(*names(1, 2, 3))

@@ -52,6 +52,16 @@ def test_uninstall_keeps_the_files_and_directories_of_others(cluster: Cluster) -
     assert single.shell(1, "ls /data") == "photos"
 
 
+def test_uninstall_keeps_and_names_the_copies_of_an_administrator(cluster):
+    single = cluster(1).bootstrap()
+    theirs = ["member.before-restore-manual", "member.removed-by-hand"]
+    for name in (*theirs, "member.before-restore-1-20260101-120000"):
+        single.shell(1, f"cp -a /data/etcd/member/snap /data/etcd/{name}")
+
+    assert f"other files ({', '.join(theirs)}) were kept" in single.uninstall(1, *ALL).stdout
+    assert single.shell(1, "cd /data/etcd; ls */db").split() == [f"{name}/db" for name in theirs]
+
+
 def test_uninstall_keeps_data_and_binaries_by_default(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     done = single.uninstall(1)

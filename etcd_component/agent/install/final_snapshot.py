@@ -22,6 +22,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.kept_data import is_own_copy
 from etcd_component.shared.space import disk
 
 if TYPE_CHECKING:
@@ -50,7 +51,8 @@ def database(paths: Paths, state: NodeState) -> Path | None:
     if current.is_file():
         return current
     # An unfinished restore or rejoin has moved the data aside.
-    copies = data.glob(f"member.before-*/{_DATABASE}")
+    found = data.glob(f"member.before-*/{_DATABASE}")
+    copies = (file for file in found if is_own_copy(file.parents[1].name))
     return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
 
 

@@ -273,7 +273,7 @@ def _remove_data(removal: _Removal) -> None:
     else:
         if removal.database and not final_snapshot.is_lost(removal.database):
             removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
-        others = data_directory.files_of_others(real)
+        others = data_directory.files_of_others(real, node_state.read(removal.paths))
         kept = data_directory.remove(real, removal.paths.made_parent, others)
         removal.data_stay = bool(kept)
         removal.keep(f"Its data in {real} was deleted. {kept}".rstrip())

@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.claiming import another_directory
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime import claim_file, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, systemd
@@ -23,10 +23,12 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.service import SERVICE_USER
-from etcd_component.shared.restore.kept_data import KEPT_LABELS
+from etcd_component.shared.restore.kept_data import KEPT_LABELS, is_own_copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from etcd_component.agent.decide.node_state import NodeState
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
@@ -34,7 +36,7 @@ _SYSTEM = re.compile(
 )
 _NOT_DATA = ("lost+found", OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
-_OF_A_MEMBER = re.compile(rf"member|restore-\d+|{re.escape(OWNER_FILE)}\.new")
+_OF_A_MEMBER = ("member", f"{OWNER_FILE}.new", *_NOT_DATA)
 _ELSEWHERE = another_directory()
 
 
@@ -58,9 +60,9 @@ def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Fin
 
 
 def foreign_content(real: Path) -> list[str]:
-    """The names in a data directory that etcd-node did not leave there; unsorted.
+    """The names in a data directory that keep a new member from using it; unsorted.
 
-    Raises OSError if it cannot be read.
+    Kept data may stay, whoever has named it, because a restore can read it. Raises OSError.
     """
     try:
         names = [path.name for path in real.iterdir()]
@@ -69,9 +71,16 @@ def foreign_content(real: Path) -> list[str]:
     return [name for name in names if name not in _NOT_DATA and not name.startswith(_KEPT)]
 
 
-def files_of_others(real: Path) -> list[str]:
+def files_of_others(real: Path, found: NodeState) -> list[str]:
     """The names beside a member's data that neither etcd nor etcd-node made. Raises OSError."""
-    return sorted(name for name in foreign_content(real) if not _OF_A_MEMBER.fullmatch(name))
+    names = (path.name for path in real.iterdir())
+    return sorted(
+        name
+        for name in names
+        if not (
+            name in _OF_A_MEMBER or is_own_copy(name) or restore_progress.is_scratch(name, found)
+        )
+    )
 
 
 def is_unused(real: Path) -> bool:

@@ -6,22 +6,19 @@ on the node would make it skip one of them as done.
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file, markers
+from etcd_component.agent.runtime import claim_file, markers, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.restore.kept_data import replaced_by_restore
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.options import NodeOptions
     from etcd_component.shared.machine.paths import Paths
-
-_RESTORE_COPY = re.compile(r"(?<=^member\.before-restore-)[1-9]\d*(?=-)")
-_RESTORE_SCRATCH = re.compile(r"restore-\d+")
 
 
 def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
@@ -85,9 +82,10 @@ def finish(paths: Paths, state: NodeState) -> None:
     if not state.is_taken_over:
         return
     for path in sorted(Instance.load(paths).real.iterdir()):
-        if _RESTORE_SCRATCH.fullmatch(path.name):
+        if restore_progress.is_scratch(path.name, state):
             files.discard(path)
-        elif (name := _RESTORE_COPY.sub("0", path.name)) != path.name:
+        elif number := replaced_by_restore(path.name):
+            name = path.name.replace(restore_progress.label(number), restore_progress.label(0))
             files.move(path, path.with_name(name))
     markers.forget_restores(paths)
     markers.end_takeover(paths)

@@ -6,11 +6,28 @@ import re
 
 KEPT_LABELS = ("attempt", "before-rejoin", "before-restore", "left", "removed")
 _NAME = rf"member\.(?:{'|'.join(KEPT_LABELS)})-[0-9A-Za-z-]+"
+TIME_SUFFIX = r"-[0-9]{8}-[0-9]{6}(?:-[0-9]+)?"
+"""How every release ends the name of a copy: date, time, and a process ID if that name is taken."""
+_OWN_NAME = re.compile(
+    r"member\.(?:attempt|before-rejoin|before-restore-(?P<restore>[0-9]+)|left|removed)"
+    + TIME_SUFFIX
+)
 
 
 def is_kept_name(text: str) -> bool:
-    """Whether this names kept data, with or without its time."""
+    """Whether a restore takes this as the name of kept data, which may be a person's copy."""
     return bool(re.fullmatch(_NAME, text))
+
+
+def is_own_copy(name: str) -> bool:
+    """Whether the agent has made the copy of this name, and so may rename or delete it."""
+    return bool(_OWN_NAME.fullmatch(name))
+
+
+def replaced_by_restore(name: str) -> int | None:
+    """Return the number of the restore that has made this copy; None for any other name."""
+    match = _OWN_NAME.fullmatch(name)
+    return int(match["restore"]) if match and match["restore"] else None
 
 
 def kept_name_in(path: str) -> str:

@@ -45,7 +45,7 @@ def snapshots():
 
 def begin_restore(node):
     node.paths.membership.unlink()
-    (node.root / "data/member").rename(node.root / "data/member.before-restore-1-20260101")
+    (node.root / "data/member").rename(node.root / "data/member.before-restore-1-20260101-120000")
 
 
 @pytest.mark.parametrize("line", ["leave", "leave --yes", "uninstall --yes", "guard --remove"])
@@ -82,9 +82,9 @@ def test_member_is_only_uninstalled_by_a_destroy_which_keeps_a_snapshot(node, pr
 
 def test_resumed_uninstall_does_not_call_a_former_copy_the_final_snapshot(node, capsys):
     (node.root / "data/member/snap/db").unlink()
-    node.write(node.root / "data/member.before-restore-1-20260101/snap/db", "former keys")
+    node.write(node.root / "data/member.before-restore-1-20260101-120000/snap/db", "former keys")
     run("uninstall --remove-data")
-    assert "made from the copy member.before-restore-1-20260101" in capsys.readouterr().out
+    assert "made from the copy member.before-restore-1-20260101-120000" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("deleted", ["data/member/snap", "data"])
@@ -112,6 +112,52 @@ def test_files_of_others_in_the_data_directory_stay(node, capsys):
     run("uninstall --remove-data")
     assert {path.name for path in (node.root / "data").iterdir()} == {"member.bak", "mine.db"}
     assert "other files (member.bak, mine.db) were kept" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "member.before-restore-manual",
+        "member.before-restore-1",
+        "member.removed-by-hand",
+        "member.removed-by-hand-20260101-120000",
+        "member.left-20260101",
+        "member.attempt-20260101-120000.tar",
+        "member.before-rejoin-20260101-120000-copy",
+        "restore-20260101",
+    ],
+)
+def test_a_copy_whose_name_only_resembles_ours_stays_and_is_named(node, capsys, name):
+    labels = (
+        "attempt",
+        "before-rejoin",
+        "before-restore-0",
+        "before-restore-12",
+        "left",
+        "removed",
+    )
+    ours = [f"member.{label}-20260101-120000{pid}" for label in labels for pid in ("", "-4711")]
+    for each in (name, *ours):
+        node.write(node.root / "data" / each / "snap/db", "keys")
+    run("uninstall --remove-data")
+    assert [path.name for path in (node.root / "data").iterdir()] == [name]
+    assert (node.root / "data" / name / "snap/db").read_text() == "keys"
+    assert f"other files ({name}) were kept" in capsys.readouterr().out
+
+
+def test_the_prepared_data_of_a_restore_with_a_long_number_is_deleted(node):
+    node.write(node.paths.restore_request, "261201 digest\n")
+    node.write(node.root / "data/restore-261201/member/snap/db", "keys")
+    run("uninstall --remove-data")
+    assert list((node.root / "data").iterdir()) == []
+
+
+def test_the_final_snapshot_is_not_made_from_a_newer_copy_of_a_person(node):
+    begin_restore(node)
+    node.write(node.root / "data/member.before-upgrade/snap/db", "other keys")
+    os.utime(node.root / "data/member.before-upgrade/snap/db", (2**32, 2**32))
+    run("uninstall --remove-data")
+    assert [each[:-32] for each in snapshots()] == [b"all keys"]
 
 
 def test_member_that_has_left_is_uninstalled_without_a_snapshot(node):

@@ -60,7 +60,10 @@ def test_only_a_number_above_that_of_the_adoption_rejoins_or_repairs(machine, pa
 
 def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machine, paths):
     data = machine.root / "data"
-    for name in ("member.before-restore-1-20260101-1", "member.before-restore-12-20260202-1"):
+    for name in (
+        "member.before-restore-1-20260101-120000",
+        "member.before-restore-12-20260202-120000-7",
+    ):
         machine.write(data / name / "db", name)
     machine.write(data / "restore-4/member/db", "prepared")
     stack_takeover.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
@@ -71,14 +74,24 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
     assert not node_state.read(paths).is_past_restore(1)
     assert not {"fenced", "restore-request"} & contents(paths).keys()
     assert sorted(path.name for path in data.glob("*restore*")) == [
-        "member.before-restore-0-20260101-1",
-        "member.before-restore-0-20260202-1",
+        "member.before-restore-0-20260101-120000",
+        "member.before-restore-0-20260202-120000-7",
     ]
     markers.note_restore_done(paths, 1)
     stack_takeover.finish(paths, node_state.read(paths))
     stack_takeover.give_back(paths, node_state.read(paths))
     assert node_state.read(paths).is_past_restore(1)
     assert owners(machine) == (NEW, NEW)
+
+
+@pytest.mark.parametrize("name", ["member.before-restore-1-manual", "restore-20261201"])
+def test_a_finished_adoption_leaves_the_copies_of_people(machine, paths, name):
+    machine.write(machine.root / "data" / name / "db", "mine")
+    stack_takeover.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
+
+    stack_takeover.finish(paths, node_state.read(paths))
+
+    assert (machine.root / "data" / name / "db").read_text() == "mine"
 
 
 @pytest.mark.parametrize("stacks", [[NEW], [NEW, NEW], [NEW, NEWER]])
