@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from dev.lab import Lab
@@ -60,6 +62,24 @@ def test_uninstall_keeps_and_names_the_copies_of_an_administrator(cluster):
 
     assert f"other files ({', '.join(theirs)}) were kept" in single.uninstall(1, *ALL).stdout
     assert single.shell(1, "cd /data/etcd; ls */db").split() == [f"{name}/db" for name in theirs]
+
+
+def test_the_leader_stops_last_and_each_final_snapshot_has_the_last_write(cluster):
+    three = cluster(3).bootstrap()
+    three.waits = {"followers": 120}
+    leader = three.leader()
+    revision = three.put(leader, "/last", "write")["header"]["revision"]
+    assert [three.get(seq, "/last") for seq in three.seqs] == ["write"] * 3
+
+    with ThreadPoolExecutor() as pool:
+        done = [*pool.map(lambda seq: three.uninstall(seq, "--remove-data"), three.seqs)]
+
+    assert [f"-r{revision}.db." in each.stdout for each in done] == [True] * 3
+    for seq in three.seqs:
+        log = three.shell(seq, "journalctl --sync; journalctl -u etcd -o cat")
+        _, found, stop = log.rpartition("received signal")
+        assert found
+        assert "leadership transfer starting" not in stop
 
 
 def test_uninstall_keeps_data_and_binaries_by_default(cluster: Cluster) -> None:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, may_pass
+from etcd_component.etcd_api.metrics import metric_in, total_in
 from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.shared.members.gate import Pass
 
@@ -53,3 +56,16 @@ def hand_over(session: Session, leader_url: str, successor: int) -> None:
             if session.status(leader_url).leader == successor:
                 return
         raise
+
+
+def let_followers_stop(client: Client, url: str, seconds: float) -> None:
+    """Wait while the member at `url` leads and is connected to another, for at most `seconds`.
+
+    A stopping leader offers the leadership to a connected voter. If that one stops too, the leader
+    waits out its request timeout of 7 s (`EtcdServer.Stop`). Without a connection it stops at once.
+    """
+    for _ in attempts(seconds, 0.1):
+        metrics = client.metrics(url, seconds)
+        leads = metric_in(metrics, "etcd_server_is_leader")
+        if not (leads and total_in(metrics, "etcd_network_active_peers")):
+            return

@@ -12,6 +12,8 @@ from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.defrag import schedule as defrag_schedule
+from etcd_component.agent.etcd import leadership
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back, package, timer_users
 from etcd_component.agent.member import (
@@ -150,12 +152,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         doing("stopping etcd")
         if not unit_names.other_etcd():
             unit_pin.disable_blocked(paths)
-        if removal.database and final_snapshot.is_lost(removal.database):
-            with final_snapshot.held_open(removal.database) as source:
-                _remove_unit(removal)
-                removal.keep(final_snapshot.take(paths, removal.name, source))
-        else:
-            _remove_unit(removal)
+        _stop_for_good(run, removal)
         boot_drop_in.remove(paths)
         unit_names.restore_mask(paths)
         unit_pin.uninstall(paths)
@@ -184,6 +181,19 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     locking.forget(run.program.directory, paths.cluster, "machine")
     kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
+
+
+def _stop_for_good(run: Run, removal: _Removal) -> None:
+    """Stop etcd and remove its unit. A database that only its process still has is saved now."""
+    paths = removal.paths
+    if removal.database and systemd.is_active(paths.unit) and (own := Instance.find(paths)):
+        leadership.let_followers_stop(Client(paths.pki), own.client_url, run.waits.followers)
+    if removal.database and final_snapshot.is_lost(removal.database):
+        with final_snapshot.held_open(removal.database) as source:
+            _remove_unit(removal)
+            removal.keep(final_snapshot.take(paths, removal.name, source))
+    else:
+        _remove_unit(removal)
 
 
 def remove_services(paths: Paths) -> None:

@@ -54,6 +54,8 @@ class Waits(NamedTuple):
     """Until a voter in the leader's zone is healthy and has taken over."""
     leave: float = 15
     """Until the remaining members are healthy, and until the leadership is transferred."""
+    followers: float = 3
+    """In a destroy, until the leader's followers have stopped."""
     can_run: float = 60
     """Until a member with doubtful data has proved that it can run with it."""
     survey: float = 10
