@@ -24,6 +24,10 @@ FAULTS: Final = {
         "**`etcdctl defrag` can corrupt data.** `etcd-cluster defrag` and the timer avoid that"
         " by a restart."
     ),
+    versions.defragments_without_flush: (
+        "**A power cut after `etcdctl defrag` can lose later writes**, unless you run `sync`."
+        " `etcd-cluster defrag` and the timer flush the new file."
+    ),
 }
 
 

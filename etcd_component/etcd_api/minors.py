@@ -40,6 +40,7 @@ class Minor(NamedTuple):
     reads_beyond_permission_before: str
     forgets_learner_in_update_before: str
     defragments_unsafely_before: str
+    defragments_without_flush_before: str
     lists_members_without_login_before: str
 
     # The first and the last release for which that function is true; None if there is none.
@@ -122,6 +123,7 @@ SUPPORTED = checked(
         reads_beyond_permission_before="3.5.37",
         forgets_learner_in_update_before="3.5.31",
         defragments_unsafely_before="3.5.23",
+        defragments_without_flush_before="3.5.37",
         lists_members_without_login_before="3.5.28",
         lists_members_for_root_only=("3.5.28", "3.5.28"),
         reports_status_to_root_only=("3.5.28", "3.5.31"),
@@ -143,6 +145,7 @@ SUPPORTED = checked(
         reads_beyond_permission_before="3.6.18",
         forgets_learner_in_update_before="3.6.12",
         defragments_unsafely_before="3.6.5",
+        defragments_without_flush_before="3.6.18",
         lists_members_without_login_before="3.6.9",
         lists_members_for_root_only=("3.6.9", "3.6.9"),
         reports_status_to_root_only=("3.6.0", "3.6.11"),
@@ -173,6 +176,7 @@ SUPPORTED = checked(
         reads_beyond_permission_before="3.7.0",
         forgets_learner_in_update_before="3.7.0",
         defragments_unsafely_before="3.7.0",
+        defragments_without_flush_before="3.7.5",
         lists_members_without_login_before="3.7.0",
         lists_members_for_root_only=None,
         reports_status_to_root_only=None,

@@ -78,6 +78,14 @@ def defragments_unsafely(version: str) -> bool:
     return _is_before(version, lambda minor: minor.defragments_unsafely_before)
 
 
+def defragments_without_flush(version: str) -> bool:
+    """Whether a power cut after a defragmentation can bring back the former database file.
+
+    Source: `defrag` in etcd's `backend/backend.go`, which does not sync the directory.
+    """
+    return _is_before(version, lambda minor: minor.defragments_without_flush_before)
+
+
 def alarm_names_corrupt_member(version: str) -> bool:
     """Whether the alarm CORRUPT names the right member. Accepts a minor version too."""
     record = minors.like(minor_of(version) or version)

@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from dev.reference.faults_page import affected
+from dev.reference.faults_page import FAULTS, affected
 from etcd_component.advice.clients import FIXED_PATRONI
-from etcd_component.etcd_api import versions
+from etcd_component.etcd_api import minors, versions
 
 
 def test_the_steps_name_the_releases_of_patroni_that_work():
@@ -15,3 +15,15 @@ def test_the_steps_name_the_releases_of_patroni_that_work():
 def test_the_table_of_faults_names_only_supported_releases_that_have_them():
     assert [*affected(versions.lists_members_for_root_only)] == ["3.5.28", "3.6.9"]
     assert [*affected(versions.defragments_unsafely)] == ["3.6.0 to 3.6.4"]
+    assert [*affected(versions.defragments_without_flush)] == [
+        "3.5.26 to 3.5.36",
+        "3.6.0 to 3.6.17",
+        "3.7.0 to 3.7.4",
+    ]
+
+
+def test_each_fault_of_the_records_is_in_the_table():
+    fields = [name for name in minors.Minor._fields if name.endswith(("_before", "_root_only"))]
+    unlisted = {name.removesuffix("_before") for name in fields} - {f.__name__ for f in FAULTS}
+    # The first are not supported, and the security policy has the second.
+    assert unlisted == {"refused", "lists_members_without_login"}

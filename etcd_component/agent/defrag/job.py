@@ -207,7 +207,7 @@ class Job:
             record.finished, record.seconds = int(time.time()), round(seconds, 3)
             record.reclaimed, record.advice, record.yielded = max(before.size - size, 0), "", 0
         finally:
-            # Before 3.6.18, etcd does not flush the rename of the new file. After a power cut it
+            # Many releases do not flush the rename of the new file. After a power cut, etcd
             # could find the former file, which lacks all later writes.
             files.synchronize(self.instance.real / "member" / "snap")
             record.save(self.instance.paths)
