@@ -99,6 +99,11 @@ def after_a_refused_replacement() -> list[str]:
     return step.command.replace("--stack prod", "").split()
 
 
+def edit_before_a_reboot() -> str:
+    """The line for `vars` that turns off the timer of defragmentations."""
+    return _inline("operations/reboot.md#before-you-start", "etcd_defrag: [a-z]+")
+
+
 def reboot() -> list[str]:
     """The blocks that check, reboot and wait."""
     return _blocks("operations/reboot.md#for-each-node")

@@ -139,6 +139,7 @@ def test_the_reboot():
     check, restart, wait = documented.reboot()
     assert (check, restart) == ("etcd-cluster status prod\n", "systemctl reboot\n")
     assert wait.startswith("until etcd-cluster status prod")
+    assert documented.edit_before_a_reboot() == "etcd_defrag: false"
 
 
 def test_the_restore_of_an_older_backup():

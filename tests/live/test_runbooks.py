@@ -7,7 +7,7 @@ import yaml
 
 from dev.driver.run import Run
 from dev.lab import node
-from dev.nodes.inspection import FIRST, shell
+from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
 from tests.live.space import FILL, SMALL_DISK
@@ -38,6 +38,16 @@ def in_project(stack, block, status=0):
 
 def reboot(nodes, stack):
     check, restart, wait = documented.reboot()
+    running = processes(nodes, 3)
+    timer = "systemctl is-active etcd_defrag.timer"
+    for edit, state in (
+        ("etcd_defrag: true", "active"),
+        (documented.edit_before_a_reboot(), "inactive"),
+    ):
+        stack.edit(**yaml.safe_load(edit))
+        stack.up()
+        assert {shell(nodes, FIRST + each, timer, check=False) for each in range(3)} == {state}
+    assert processes(nodes, 3) == running
     eventually("it is healthy", lambda: stack.status().status == 0)
     assert "etcd: healthy" in in_project(stack, check)
     before = node.init(nodes.naming, FIRST)
