@@ -63,7 +63,7 @@ FEATURES = {
         "real Patroni with vip-manager",
         (
             "It protects the primary",
-            "A restore promotes no stale replica",
+            "A restore brings back no old leader key",
             "The status sees PostgreSQL",
             "connect Patroni and other clients",
         ),
