@@ -7,7 +7,6 @@ A parameter applies to the whole cluster and changes without a restart, unless i
 from typing import Final, get_args
 
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema import value_types as types
@@ -217,8 +216,7 @@ _RELEASE: Final = (
         "etcd_archive_sha256",
         types.SHA256,
         "Checksum of the archive. Every archive is verified.",
-        unset="the project's table, which has"
-        f" {' and '.join(sorted({*map(minor_of, releases.published())}))}",
+        unset="the project's table, if it has the release; else see `etcd-cluster checksums`",
         example={"amd64": "0123456789abcdef" * 4},
     ),
 )

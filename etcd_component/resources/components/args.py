@@ -368,8 +368,8 @@ class EtcdClusterArgs:
     archive_file: str | None = None
     """Archive on this machine with install="upload". {version} and {arch} are replaced."""
     archive_sha256: str | Mapping[str, Any] | None = None
-    """Checksum of the archive. Every archive is verified. Default: the project's table, which has
-    3.5 and 3.6 and 3.7."""
+    """Checksum of the archive. Every archive is verified. Default: the project's table, if it has
+    the release; else see etcd-cluster checksums."""
     proxy: Input[str] | None = None
     """HTTP proxy through which nodes download the archive and reach S3. Default: direct
     connections."""
