@@ -57,7 +57,7 @@ def _scope(
     # The key stays, and becomes outdated, when the failsafe mode is turned off.
     roster = [*failsafe] if is_failsafe else []
     synchronous = f"{sync.get('leader') or ''},{sync.get('sync_standby') or ''}".split(",")
-    mode, is_standby = config.get("synchronous_mode"), bool(config.get("standby_cluster"))
+    mode, is_standby = config.get("synchronous_mode"), _has_source(config.get("standby_cluster"))
     return Scope(
         prefix,
         api,
@@ -118,6 +118,11 @@ def _name(text: str) -> str:
 
 def _matching(pattern: str, value: object) -> str:
     return str(value) if isinstance(value, (str, int)) and re.fullmatch(pattern, str(value)) else ""
+
+
+def _has_source(standby: object) -> bool:
+    """Tell whether Patroni obeys a `standby_cluster` (`patroni/global_config.py`)."""
+    return isinstance(standby, dict) and any(map(standby.get, ("host", "port", "restore_command")))
 
 
 def _is_on(value: object) -> bool:

@@ -1,5 +1,7 @@
 """Which keys are scopes of Patroni, and what is taken from them."""
 
+import json
+
 import pytest
 
 from etcd_component.shared.patroni.parser import scopes
@@ -74,3 +76,16 @@ def test_settings_are_read_as_patroni_reads_them():
     (scope,) = scopes(keys(config=config | {"ttl": "9" * 5000}))
     assert (scope.is_paused, scope.is_failsafe, scope.is_synchronous) == (False, True, True)
     assert (scope.ttl, scope.loop_wait, scope.retry_timeout) == (30, 5, 10)
+
+
+@pytest.mark.parametrize(
+    ("section", "is_standby"),
+    [
+        *(({name: "1"}, True) for name in ("host", "port", "restore_command")),
+        *((each, False) for each in ({"primary_slot_name": "a"}, {"host": None}, "host", True)),
+    ],
+)
+def test_only_a_source_makes_a_standby_cluster(section, is_standby):
+    config = json.dumps({"standby_cluster": section, "synchronous_mode": True})
+    (scope,) = scopes(keys("db-1", config=config))
+    assert (scope.is_standby, scope.is_synchronous) == (is_standby, not is_standby)
