@@ -89,11 +89,11 @@ def _inspect_cluster(
 
 def _scopes(seen: Observation, *, has_quorum: bool) -> Reading:
     """Return the scopes that a member has reported, or without a quorum those on the disks."""
-    readings = sorted(seen.status.readings.values(), key=lambda each: bool(each.error))
+    readings = sorted(seen.status.readings.values(), key=lambda each: (each.error, each.is_stale))
     reading = readings[0] if readings else Reading(error=seen.status.error)
     if reading.error and not has_quorum:
         return stored_scopes.read(seen.cluster, seen.inspected) or reading
-    return reading
+    return scopes.without_kubernetes(reading, seen.cluster)
 
 
 def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:

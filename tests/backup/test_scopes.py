@@ -18,9 +18,9 @@ __all__ = ["programs"]
 @pytest.mark.sampled(1)
 def test_a_scope_among_many_keys_is_found_by_its_lease(programs, tmp_path):
     with serving(programs, tmp_path / "data") as call:
-        for number in range(100):
+        for number in range(180):
             lease = call("lease/grant", {"TTL": 3600})["ID"]
-            puts = ({"key": encoded(f"/pg/{number}/{each}"), "lease": lease} for each in range(20))
+            puts = ({"key": encoded(f"/pg/{number}/{each}"), "lease": lease} for each in range(128))
             call("kv/txn", {"success": [{"request_put": each} for each in puts]})
         granted = call("lease/grant", {"TTL": 300})
         for key, value in keys("db-1", prefix="/pg/main/").items():

@@ -51,7 +51,7 @@ def await_renewals(
         for scope in last.scopes:
             if scope.leader in renewal.renewed(first, last, scope.prefix):
                 renewing.add(scope.prefix)
-        if last.term and last.term != first.term:
-            # A new leader of etcd has refreshed all leases, so the wait begins again.
+        if last.term and not last.is_stale and (first.is_stale or last.term != first.term):
+            # Stale keys are no baseline, and a new leader of etcd has refreshed all leases.
             first, began = last, time.monotonic()
     return last, renewing

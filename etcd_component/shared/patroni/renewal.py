@@ -18,7 +18,7 @@ def renewed(earlier: Reading, later: Reading, prefix: str) -> set[str]:
     Leases prove nothing across terms, so start again from `later` if its term is another.
     """
     before, after = earlier.scope(prefix), later.scope(prefix)
-    if not (before and after) or earlier.is_stale:
+    if not (before and after) or earlier.is_stale or later.is_stale:
         return set()
     former = {each.name: each for each in before.servers}
 

@@ -9,10 +9,13 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.shared.io.printable import printable
+
 if TYPE_CHECKING:
     from collections.abc import Collection
 
 V2, V3 = "v2", "v3"
+_LONGEST_PREFIX = 60
 _LATE_SECONDS = 3
 """A cycle of Patroni may be this late, including the second that etcd rounds off."""
 
@@ -118,7 +121,7 @@ class Reading:
     error: str = ""
     """The keys could not be read for this reason, so the cluster may have any scopes."""
     is_stale: bool = False
-    """No quorum has confirmed the keys, and without one they do not expire."""
+    """No quorum has confirmed the keys. Their member may have missed any number of changes."""
     term: int = 0
     """etcd was in this Raft term throughout. It is 0 if the term changed or is unknown."""
     began: float = 0
@@ -126,6 +129,16 @@ class Reading:
     """The leases were queried between these two values of `time.monotonic`."""
     skipped: tuple[str, ...] = ()
     """These prefixes have too many foreign keys to list, and may hide an undeclared scope."""
+
+    @property
+    def doubt(self) -> str:
+        """Why the cluster may have other scopes than these now; empty if it cannot."""
+        if self.error or self.is_stale:
+            return self.error or "etcd has no quorum"
+        if not self.skipped:
+            return ""
+        prefixes = ", ".join(printable(each[:_LONGEST_PREFIX]) for each in self.skipped)
+        return f"the search for scopes skipped the many keys below {prefixes}"
 
     def scope(self, prefix: str) -> Scope | None:
         """Return the scope with this prefix."""

@@ -1,8 +1,9 @@
-"""This module finds Patroni's keys in etcd without listing all keys of other programs.
+"""The search for Patroni's keys among those of other programs.
 
-etcd cannot search by the end of a key, and each page costs it a count of the remaining range. So
-the search skips a prefix after hundreds of foreign keys in a row. A scope below such a prefix is
-still found by a hint, or by the lease of a member.
+etcd cannot search by the end of a key, and reads the value of each key that it lists. To bound that
+load, the search skips crowded folders once it has listed `_ALWAYS_LISTED` keys, and that of
+Kubernetes at once. It reports each skip. A scope in such a folder may still be found by a hint, or
+by the lease of a member.
 
 It sends no transaction, which etcd may refuse when its database is full.
 """
@@ -11,7 +12,6 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from os.path import commonprefix
 from typing import Any
 
 from etcd_component.etcd_api.auth import NO_END, prefix_end
@@ -21,13 +21,17 @@ Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """It calls a method of etcd's gateway as root, and returns the answer or raises ApiError."""
 
 PAGE = 5000
-"""An answer has at most so many keys when all keys are listed."""
-_SEARCH_PAGE, _CROWD = 1000, 500
-"""A page of the search has so many keys. If so many at its end are foreign, it skips."""
-_MOST_SKIPS, _MOST_LEASES = 8, 64
+"""An answer has at most so many keys."""
+KUBERNETES = "/registry/"
+_FIRST_PAGE = 1000
+_CROWD = 500
+"""Only a page that ends with so many foreign keys can cause a skip."""
+_ALWAYS_LISTED, _MOST_LISTED = 20_000, 60_000
+"""After the first number of keys a crowd ends its folder, and after the second the whole scan."""
+_MOST_LEASES = 64
 _GAP = 8
 """One request reads the values on both sides of fewer foreign keys than this."""
-_DEFAULT_NAMESPACE, _KUBERNETES = b"/service/", b"/registry/"
+_DEFAULT_NAMESPACE = b"/service/"
 
 
 def all_keys(call: Call) -> dict[str, str]:
@@ -49,6 +53,7 @@ class Search:
     def __init__(self, call: Call, *, is_stale: bool = False) -> None:
         """With `is_stale` the member answers from its own data, which needs no quorum."""
         self._call, self._is_stale = call, is_stale
+        self._listed = 0
         self.values: dict[str, str] = {}
         self.stamps: dict[str, tuple[int, int]] = {}
         """Each key has its lease and its last revision here."""
@@ -56,17 +61,16 @@ class Search:
         """The last keys were read in this Raft term."""
 
     def run(self, hints: Iterable[str]) -> tuple[str, ...]:
-        """Search all namespaces, and return the skipped prefixes, apart from that of Kubernetes.
+        """Search all namespaces, and return the skipped prefixes.
 
         `hints` are prefixes below which scopes are expected.
         """
         skipped = self._scan(b"/")
         self._scan_within(skipped, {_DEFAULT_NAMESPACE, *map(_bytes, hints)})
         # Each lease of Kubernetes has up to a thousand events.
-        others = tuple(keys.text(each) for each in skipped if each != _KUBERNETES)
-        if others and not self._is_stale:
+        if {*skipped} - {_bytes(KUBERNETES)} and not self._is_stale:
             self._scan_within(skipped, map(_bytes, keys.candidates(self._leased_keys())))
-        return others
+        return tuple(map(keys.text, skipped))
 
     def entries(self, key: bytes, end: bytes, **more: bool) -> Iterator[Mapping[str, Any]]:
         """Yield all entries of a range."""
@@ -91,20 +95,23 @@ class Search:
 
     def _scan(self, prefix: bytes) -> list[bytes]:
         """Collect the keys below a prefix, and return the prefixes that were skipped."""
-        key, end = prefix, prefix_end(prefix)
+        key, end, limit = prefix, prefix_end(prefix), _FIRST_PAGE
         skipped: list[bytes] = []
-        tail: list[bytes] = []
+        names: list[bytes] = []
         while key < end:
-            answer = self._page(key, end, _SEARCH_PAGE, keys_only=True)
-            # A scope may have begun on the page before.
-            names = [*tail, *map(_key, answer.get("kvs", ()))]
-            self.fetch(names)
+            answer = self._page(key, end, limit, keys_only=True)
+            page = [*map(_key, answer.get("kvs", ()))]
+            names += page
+            self._listed += len(page)
             if not answer.get("more"):
                 break
-            tail, key = names[-_CROWD:], names[-1] + b"\0"
-            if not self._has_scope(tail):
-                skipped.append(_crowded(prefix, tail, skipped))
-                tail, key = [], prefix_end(skipped[-1])
+            key, limit, tail = names[-1] + b"\0", PAGE, names[-_CROWD:]
+            crowded = _crowded(prefix, tail, self._listed)
+            if crowded and not self._has_scope(tail):
+                self.fetch(names)
+                skipped.append(crowded)
+                names, key = [], prefix_end(crowded)
+        self.fetch(names)
         return skipped
 
     def _scan_within(self, skipped: Sequence[bytes], prefixes: Iterable[bytes]) -> None:
@@ -113,7 +120,8 @@ class Search:
             if prefix.startswith(tuple(skipped)) and not (is_found or prefix in skipped):
                 self._scan(prefix)
 
-    def _has_scope(self, names: Iterable[bytes]) -> bool:
+    def _has_scope(self, names: Sequence[bytes]) -> bool:
+        self.fetch(names)
         values = {key: self.values[key] for key in map(keys.text, names) if key in self.values}
         return any(map(keys.is_proven, keys.by_prefix(values).values()))
 
@@ -132,14 +140,13 @@ class Search:
         return answer
 
 
-def _crowded(searched: bytes, foreign: Sequence[bytes], skipped: Sequence[bytes]) -> bytes:
-    """Return the prefix to skip. After a skip of its sibling, that is the prefix of both."""
-    if foreign[-1].startswith(_KUBERNETES):
-        return _KUBERNETES
-    if len(skipped) >= _MOST_SKIPS:
+def _crowded(searched: bytes, tail: Sequence[bytes], listed: int) -> bytes | None:
+    """Return the prefix that may be skipped after a page that ends with `tail`."""
+    if listed > _MOST_LISTED:
         return searched
-    narrow, wide = map(commonprefix, (foreign, [*skipped[-1:], *foreign]))
-    return (narrow if wide == searched else wide) or searched
+    folder = searched + tail[-1].removeprefix(searched).partition(b"/")[0] + b"/"
+    may_skip = listed > _ALWAYS_LISTED or folder == _bytes(KUBERNETES)
+    return folder if may_skip and tail[0].startswith(folder) else None
 
 
 def _runs(indexes: Iterable[int]) -> list[tuple[int, int]]:

@@ -6,6 +6,7 @@ import ssl
 import tempfile
 import threading
 from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, Unreachable
 from etcd_component.model.errors import ReportedError
-from etcd_component.shared.patroni import reader
+from etcd_component.shared.patroni import reader, search
 from etcd_component.shared.patroni.scope import Reading
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
@@ -29,6 +30,14 @@ def hints(cluster: DesiredCluster) -> set[str]:
     """Return the prefixes that the cluster's declared roles may use."""
     roles = cluster.access.roles.values() if cluster.access else ()
     return {each.key for role in roles for each in role}
+
+
+def without_kubernetes(reading: Reading, cluster: DesiredCluster) -> Reading:
+    """Drop the skip of a declared Kubernetes' keys, unless anything points to a Patroni."""
+    if "kubernetes" not in cluster.client_kinds or cluster.patroni_clients or reading.scopes:
+        return reading
+    others = tuple(each for each in reading.skipped if each != search.KUBERNETES)
+    return replace(reading, skipped=others)
 
 
 class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
@@ -51,7 +60,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         reading = reader.read(session, prefixes, leases=leases)
         if reading.error or reading.is_stale:
             self._close()
-        return reading
+        return without_kubernetes(reading, self._cluster)
 
     def users_and_roles(self) -> access.UsersAndRoles:
         """Fetch etcd's users and roles after a reading that has succeeded. Raises ApiError."""

@@ -30,3 +30,15 @@ def test_a_lease_must_get_younger_within_one_term(monkeypatch, ages, terms, rene
         return Reading((scope,), term=terms[now], began=now, ended=now)
 
     assert bool(renewals.await_renewals(read, {"/pg/main/": 3})[1]) is renews
+
+
+def test_a_stale_first_reading_does_not_hide_later_renewals(monkeypatch):
+    slept = []
+    clock = SimpleNamespace(sleep=slept.append, monotonic=lambda: len(slept))
+    monkeypatch.setattr(renewals, "time", clock)
+
+    def read():
+        scope = Scope("/pg/main/", servers=(Server("a", revision=len(slept)),), leader="a")
+        return Reading((scope,), is_stale=not slept, term=2)
+
+    assert renewals.await_renewals(read, {"/pg/main/": 3})[1] == {"/pg/main/"}

@@ -21,7 +21,7 @@ def crowd(pattern, count=12000):
         ("/registry/pods/{}", 2),
         ("/app/{}/config", 5),
         ("/{}", 6),
-        ("/a/{}/members/x", 8),
+        ("/a/{}/members/x", 7),
         ("{}", 1),
     ],
 )
@@ -36,19 +36,19 @@ def test_many_foreign_keys_cost_few_requests(pattern, most):
 def test_a_live_scope_is_found_whole_beside_and_among_many_keys(pattern):
     prefixes = ["/0/a/", "/pg/main/", MAIN, "/z/"]
     values = {key: value for each in prefixes for key, value in keys("db-1", prefix=each).items()}
-    found = read(Store(crowd(pattern) | values)).scopes
+    found = read(Store(crowd(pattern, 22000) | values)).scopes
     assert [(each.prefix, each.leader, each.ttl) for each in found] == [
         (each, "db-1", 40) for each in prefixes
     ]
 
 
 def test_a_hint_finds_a_scope_without_members_where_the_search_skips():
-    store = Store(crowd("/pg/{}") | keys(prefix="/pg/main/"))
+    store = Store(crowd("/pg/{}", 22000) | keys(prefix="/pg/main/"))
     assert "/pg/" in read(store).skipped
     assert read(store, ["/pg/main/"]).scope("/pg/main/")
 
 
-@pytest.mark.parametrize(("count", "requests"), [(100, 2), (450, 6)])
+@pytest.mark.parametrize(("count", "requests"), [(100, 2), (450, 3)])
 def test_many_scopes_are_read_whole_in_few_requests(count, requests):
     scopes = (keys("db-1 db-2", prefix=f"/pg/s{number}/") for number in range(count))
     store = Store({key: value for each in scopes for key, value in each.items()})
@@ -85,3 +85,26 @@ def test_neither_rounding_nor_a_new_leader_of_etcd_passes_for_a_renewal(age, ter
     earlier = replace(read(Store(keys("db-1"), {"db-1": 5})), ended=100)
     later = replace(read(Store(keys("db-1"), {"db-1": age})), began=104.9, term=term)
     assert renewed(earlier, later, MAIN) == names
+
+
+@pytest.mark.parametrize(("folders", "count"), [(3, 400), (30, 600), (1, 19000)])
+def test_a_scope_without_members_is_found_behind_other_programs(folders, count):
+    values = {key: "x" for each in range(folders) for key in crowd(f"/app{each}/{{}}", count)}
+    reading = read(Store(values | keys(prefix="/pg/main/")))
+    assert reading.scope("/pg/main/")
+    assert not reading.doubt
+
+
+@pytest.mark.parametrize(
+    ("pattern", "count", "skipped"),
+    [("/registry/pods/{}", 1100, "/registry/"), ("/app/{}", 22000, "/app/"), ("/{}", 62000, "/")],
+)
+def test_every_skip_is_reported_and_spares_other_folders(pattern, count, skipped):
+    reading = read(Store(crowd(pattern, count) | keys(prefix="/z/main/")))
+    assert reading.doubt.endswith(f"below {skipped}")
+    assert bool(reading.scopes) == (skipped != "/")
+
+
+def test_a_member_in_stale_keys_has_not_renewed():
+    stale = read(Store(keys("db-1 db-2")), has_quorum=False)
+    assert not renewed(read(Store(keys("db-1"))), stale, MAIN)
