@@ -38,7 +38,9 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
 def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Tell whether these checks speak for all scopes, so that general advice can be left out."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    return seen is not None and 0 < len(seen.live) == len(seen.reading.scopes)
+    if seen is None or seen.reading.doubt:
+        return False
+    return 0 < len(seen.live) == len(seen.reading.scopes)
 
 
 def has_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
@@ -81,6 +83,10 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
             )
             text = f"{_demotes(exposed)}, because the cluster is deleted"
             yield Problem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
+        elif seen and (doubt := seen.reading.doubt):
+            text = f"it is deleted, and whether Patroni still uses it is unknown: {doubt}"
+            check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
+            yield Problem(f"cluster {record.name}", text, check, is_warning=True)
 
 
 def possible(stack: StackPlan) -> Iterator[Problem]:
@@ -92,18 +98,23 @@ def possible(stack: StackPlan) -> Iterator[Problem]:
 
 
 def unjudged(stack: StackPlan) -> Iterator[Problem]:
-    """Warn where the inventory has a Patroni, but no live scope was seen."""
-    for plan in filter(_is_declared, stack.clusters):
+    """Warn where the checks may have missed a scope."""
+    for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(Reading()))
-        if seen.live:
-            continue
-        for risk in settings.of_election(plan, Scope("")):
-            text = "with its default times, Patroni demotes its primary if " + risk.condition
-            yield _warning(plan, text, risk.check)
-        reason = "there is no quorum" if seen.reading.is_stale else seen.reading.error
-        if reason and any(each.need in MAY_DEMOTE for each in plan.client_needs):
-            text = f"this edit was not checked against Patroni's keys: {reason}"
-            yield _warning(plan, text, "Take the steps for clients yourself")
+        if _is_declared(plan) and not seen.live:
+            for risk in settings.of_election(plan, Scope("")):
+                text = "with its default times, Patroni demotes its primary if " + risk.condition
+                yield _warning(plan, text, risk.check)
+        reading = seen.reading
+        may_demote = any(each.need in MAY_DEMOTE for each in plan.client_needs)
+        if reading.error or reading.is_stale:
+            if may_demote and (_is_declared(plan) or reading.scopes or reading.skipped):
+                text = f"this edit was not checked against Patroni's keys: {reading.doubt}"
+                yield _warning(plan, text, "Take the steps for clients yourself")
+        elif reading.skipped:
+            text = f"this edit was not checked against all of Patroni's keys: {reading.doubt}"
+            advice = "A scope that `etcd-cluster status --all-scopes` lacks may lose its primary"
+            yield _warning(plan, text, advice)
 
 
 def _is_declared(plan: ClusterPlan) -> bool:

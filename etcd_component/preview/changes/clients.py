@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
+from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import ClusterPlan
 
 
@@ -50,6 +51,19 @@ def notices(plan: ClusterPlan, *, is_preview: bool, is_judged: bool = False) -> 
             users=f" ({join_words(each.users)})" if each.users else "",
         )
         yield Notice(need, join("\n", [head, *lines]))
+
+
+def connection_resets(plan: ClusterPlan, seen: PatroniView | None) -> str:
+    """Announce the check during a change of TLS; empty if it cannot disturb a database server."""
+    change = plan.trust_change
+    is_watched = change.voters[1:] and (change.at_install or change.at_restart)
+    if not is_watched or (seen and not (seen.live or seen.reading.doubt)):
+        return ""
+    return (
+        f"Cluster {plan.cluster.name}: to test whether Patroni accepts this change of TLS, the"
+        " update resets the TCP connections from its database servers to etcd, also those of other"
+        " programs there. They reconnect, and log a few failed requests."
+    )
 
 
 def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> Iterator[str]:

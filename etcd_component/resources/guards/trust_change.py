@@ -74,4 +74,4 @@ async def _may_have_patroni(cluster: str) -> bool:
     if future is None:
         return True
     reading = await asyncio.wrap_future(future)
-    return bool(reading.error) or any(each.servers for each in reading.scopes)
+    return bool(reading.doubt) or any(each.servers for each in reading.scopes)

@@ -153,7 +153,8 @@ class UpdateReview:
         if not self._plan.run.is_preview and (line.is_whole_update or not line.command):
             sdk.around_deletions(partial(self._refusing_demotions, names))
         elif line.is_update or not line.command:
-            self._report.warn(*(await asyncio.to_thread(self._check_dropped, names)).refusals)
+            dropped = await asyncio.to_thread(self._check_dropped, names)
+            self._report.warn(*dropped.refusals, *dropped.warnings)
 
     @contextmanager
     def _refusing_demotions(self, names: Set[str]) -> Iterator[None]:

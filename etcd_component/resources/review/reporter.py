@@ -19,7 +19,7 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
-from etcd_component.preview.changes.clients import notices
+from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
@@ -137,6 +137,8 @@ class Reporter:
                     display.warn(self.words(notice.text), summary_mark.URGENT)
                 else:
                     self.info(notice.text)
+            if resets := connection_resets(plan, stack.observed.patroni.get(plan.cluster.name)):
+                self.info(resets)
 
     def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
         """Show what the status finds. `failure` says why it could not observe a cluster."""

@@ -13,6 +13,8 @@ _COPY = (
     " those on each database server, and reload Patroni; do the same for any vip-manager, and"
     " restart it"
 )
+UNLOGGED = "etcd's log level hides whether they do"
+"""The detail of a rejection that is only inferred from a connection that came back."""
 
 
 class UnprovenError(Exception):
@@ -53,7 +55,8 @@ class RejectedError(StopError):
         step = Manual(Action.OTHER, _COPY)
         if detail in {NO_VERSION, NO_SUITE}:
             step = Manual(Action.UNDO_EDIT, Text("undo the edit of {etcd_options}"))
-        evidence = f"handshakes of {some_of(hosts)} with {member} fail ({detail})"
+        fail = "may fail" if detail == UNLOGGED else "fail"
+        evidence = f"handshakes of {some_of(hosts)} with {member} {fail} ({detail})"
         super().__init__(scopes, evidence, step)
 
 

@@ -19,7 +19,12 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.clients import DIVERT, RECONNECT, Handshakes
 from etcd_component.status.trust_change.members import Members
-from etcd_component.status.trust_change.outcomes import RejectedError, SilentError, UnprovenError
+from etcd_component.status.trust_change.outcomes import (
+    UNLOGGED,
+    RejectedError,
+    SilentError,
+    UnprovenError,
+)
 
 _ROUNDS = 4
 """A diversion may come too late for a handshake, and Patroni picks the next member at random."""
@@ -35,6 +40,7 @@ class Watch:
         self._settings = members.cluster.settings
         self._began: float | None = None
         self._scopes: dict[str, Scope] = {}
+        self._doubt = ""
         self._renewing: list[Scope] = []
         self._failed_before: set[tuple[str, str]] = set()
         self._changed: Sequence[str] = ()
@@ -46,17 +52,22 @@ class Watch:
         Raises StopError if not, and UnprovenError or InspectionError if that is unknown.
         """
         self._changed, self._unchanged = changed, unchanged
+        self._check_found_scopes()
+        if self._doubt and len(unchanged) == 1:
+            raise UnprovenError(self._doubt)
+
+    def _check_found_scopes(self) -> None:
         silent: list[Scope] = []
         if self._began is None:
             self._begin()
         elif self._scopes:
             silent = self._await_renewals()
-        if not (self._scopes and changed):
+        if not (self._scopes and self._changed):
             return
         seen = self._look()
         if silent:
             raise SilentError(silent)
-        if len(unchanged) == 1:
+        if len(self._unchanged) == 1:
             self._try_changed_members()
         else:
             self._try_again({each.client for each in _rejections(seen) if self._is_new(each)})
@@ -97,8 +108,9 @@ class Watch:
     def _read(self, seconds: Mapping[str, float]) -> Collection[str]:
         """Update the watched scopes, and return the prefixes of those that renew in time."""
         found = self._members.renewals(self._unchanged[-1], seconds)
+        self._doubt = found.reading.doubt
         if found.reading.error or found.reading.is_stale:
-            raise UnprovenError(found.reading.error or "etcd has no quorum")
+            raise UnprovenError(self._doubt)
         if found.has_alarm:
             # The update may be what brings the writes back.
             raise UnprovenError("etcd has an alarm")
@@ -157,7 +169,8 @@ class Watch:
         self._move(self._hosts - primaries)
         moved = self._move(primaries)
         if unseen := [each.name for each in leaders if moved.isdisjoint(each.hosts)]:
-            raise UnprovenError(f"{unseen[0]} was not seen to move to a changed member")
+            # Connections show only their host, so one that came back may be another program's.
+            raise UnprovenError(f"it is unknown which member Patroni on {unseen[0]} uses")
 
     def _move(self, hosts: set[str]) -> set[str]:
         """Move hosts from the last unchanged member to the others. Return those that arrive."""
@@ -194,7 +207,7 @@ class Watch:
             if failed := [each for each in failed if each.detail != NO_CERTIFICATE]:
                 raise self._rejected(name, failed)
         if self._settings.log_level in {"error", "panic", "fatal"}:
-            failed = [Rejection(HANDSHAKE, each, "etcd's log level hides why") for each in hosts]
+            failed = [Rejection(HANDSHAKE, each, UNLOGGED) for each in hosts]
             raise self._rejected(self._changed[0], failed)
 
 

@@ -190,7 +190,7 @@ def test_a_cluster_in_trouble_is_neither_stopped_nor_disturbed(found):
 
 
 def test_it_says_when_it_cannot_see_or_move_the_primary():
-    with pytest.raises(UnprovenError, match="a was not seen"):
+    with pytest.raises(UnprovenError, match="unknown which member Patroni on a uses"):
         Site(at="a proxy").roll_out()
     site = Site()
     site.fault = "Operation not supported"
@@ -203,3 +203,32 @@ def test_the_error_has_two_ways_out(detail, fix):
     text = RejectedError([MAIN], "etcd-1", ["primary"], detail).message("etcd-2", restarts=True)
     assert fix in text
     assert text.endswith("add main to etcd_accept_demotion")
+
+
+def test_after_a_skip_it_still_stops_for_found_scopes_but_claims_no_proof():
+    for scopes, outdated, error, words in (
+        ((MAIN,), ["primary"], RejectedError, "primary"),
+        ((MAIN,), [], UnprovenError, "below /app/"),
+        ((), [], UnprovenError, "below /app/"),
+    ):
+        site = Site(*outdated)
+        site.found = Renewals(Reading(scopes, skipped=("/app/",)), (MAIN.prefix,))
+        with pytest.raises(error, match=words):
+            site.roll_out()
+        assert site.changed == [*NAMES[:2]]
+
+
+class SharedHosts(Site):
+    """Other programs on each database server come straight back after a diversion."""
+
+    def handshakes(self, names, hosts, action=LOOK):
+        returned = tuple(hosts) if action == DIVERT else ()
+        seen = super().handshakes(names, hosts, action)
+        return {name: replace(each, returned=returned) for name, each in seen.items()}
+
+
+def test_a_connection_that_comes_back_is_not_taken_for_that_of_patroni():
+    with pytest.raises(UnprovenError, match="it is unknown"):
+        SharedHosts().roll_out()
+    with pytest.raises(RejectedError, match="may fail"):
+        SharedHosts(log_level="error").roll_out()

@@ -1,0 +1,52 @@
+"""The guard of Patroni's primaries says what it has not seen, and what its check disturbs."""
+
+import pytest
+
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import demotions
+from etcd_component.preview.changes.clients import connection_resets
+from etcd_component.shared.patroni.scope import Reading
+from tests.unit.checking import having_seen
+from tests.unit.demotions import CERTAIN, client, planned, scope, used, verdict
+from tests.unit.models import with_all
+from tests.unit.plans import stack_plan_of
+from tests.unit.recording import cluster
+from tests.unit.states import after_update_to
+
+DOUBTS = [({"skipped": ("/app/",)}, "below /app/"), ({"is_stale": True}, "no quorum")]
+
+
+@pytest.mark.parametrize("before", [used(), cluster(3)])
+@pytest.mark.parametrize(("reading", "reason"), DOUBTS)
+def test_a_doubtful_reading_is_named_and_keeps_the_general_warning(before, reading, reason):
+    stack = planned(before, with_all(before, client_port=2389), scope(paused=True), **reading)
+    assert not demotions.is_judged(stack, *stack.clusters)
+    (warning,) = demotions.unjudged(stack)
+    assert warning.text.endswith(reason)
+
+
+def test_a_scope_that_was_found_is_guarded_after_a_skip():
+    assert verdict(planned(used(), client(password_generation=2), skipped=("/app/",))) == CERTAIN
+
+
+@pytest.mark.parametrize(("reading", "reason"), [*DOUBTS, ({"error": "timeout"}, "timeout")])
+def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
+    stack = stack_plan_of(after_update_to(used()))
+    seen = {"etcd": PatroniView(Reading(**reading))}
+    (problem,) = demotions.by_deletion(having_seen(stack, patroni=seen))
+    assert problem.is_warning
+    assert problem.text.endswith(reason)
+
+
+@pytest.mark.parametrize(
+    ("edit", "reading", "is_announced"),
+    [
+        ({"options": {"tls-min-version": "TLS1.3"}}, Reading((scope(),)), True),
+        ({"options": {"tls-min-version": "TLS1.3"}}, Reading(error="timeout"), True),
+        ({"options": {"tls-min-version": "TLS1.3"}}, Reading(), False),
+        ({"log_level": "warn"}, Reading((scope(),)), False),
+    ],
+)
+def test_resets_of_connections_are_announced(edit, reading, is_announced):
+    (plan,) = planned(used(), used(**edit)).clusters
+    assert ("resets the TCP" in connection_resets(plan, PatroniView(reading))) == is_announced
