@@ -22,8 +22,8 @@ _NAMES = {
     GENERIC: "Other programs",
 }
 
-FIXED_PATRONI = "4.1.1 or newer (4.0.8 in the series 4.0, 3.3.9 in 3.3)"
-"""The first releases that log in to list the members and to renew a lease (patroni pull 3580)."""
+FIXED_PATRONI = "4.1.3 or newer (4.0.9 in the series 4.0, 3.3.10 in 3.3)"
+"""The releases to advise. Refusals have lower bounds, in `shared.patroni.compatibility`."""
 
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
 """For advice to upgrade from an etcd that requires no login for these calls."""
@@ -113,8 +113,8 @@ STRICTER_LOGINS = Need(
     before=(
         Step(
             PATRONI,
-            f"update it to {FIXED_PATRONI}; an older one demotes its primary, at the latest in the"
-            " next rolling restart, and cannot start again",
+            f"update it to {FIXED_PATRONI}; an older one may demote its primary, at the latest in"
+            " the next rolling restart, and fail to start again",
         ),
     ),
     afterwards=(Step(PATRONI, f"if it is not {FIXED_PATRONI}, update it at once"),),
@@ -126,7 +126,7 @@ ADOPTION = Need(
         Step(
             PATRONI,
             f"check that it is {FIXED_PATRONI}; an older one that has outlived an upgrade of etcd"
-            " demotes its primary",
+            " may demote its primary",
         ),
     ),
 )

@@ -20,7 +20,8 @@ from etcd_component.status.results import Finding, Observation, PostgresReport, 
 def with_postgres(etcd: Report, observation: Observation, reading: Reading, stack: str) -> Report:
     """Add PostgreSQL to the report on etcd, unless nothing suggests that Patroni uses it."""
     # An undeclared scope may be among unreadable keys, so "healthy" must not be the last word.
-    if not (reading.scopes or etcd.cluster.patroni_clients or (reading.error and not etcd.exit)):
+    may_hide_scopes = reading.doubt and not etcd.exit
+    if not (reading.scopes or etcd.cluster.patroni_clients or may_hide_scopes):
         return etcd
     view = PostgresView(replace(etcd, stack=stack), observation, reading)
     rows = sorted((_row(scope, view) for scope in reading.scopes), key=_rank)
@@ -45,9 +46,7 @@ def _row(scope: Scope, view: PostgresView) -> ScopeRow:
     if view.etcd.sides or any(each.type is TWO_CLUSTERS for each in view.etcd.findings):
         return replace(row, findings=(etcd_faults.split_finding(scope, view),))
     if not view.etcd.has_quorum:
-        effect = etcd_faults.quorum_finding(scope, view)
-        is_lost = view.is_quorum_lost and effect.type is etcd_faults.DEMOTED
-        return replace(row, findings=(effect,), has_primary=False if is_lost else None)
+        return replace(row, findings=(etcd_faults.quorum_finding(scope, view),))
     return row if view.reading.is_stale else _with_current_keys(row, view)
 
 
@@ -72,10 +71,11 @@ def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
 
 
 def _of_unused_clients(view: PostgresView) -> Iterator[Finding]:
-    if view.reading.error:
+    if view.reading.error or view.reading.is_stale:
         return
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):
-        if not any(each.prefix.startswith(prefix) for each in view.reading.scopes):
+        is_used = any(each.prefix.startswith(prefix) for each in view.reading.scopes)
+        if not (is_used or prefix.startswith(view.reading.skipped)):
             scope = Scope(prefix, name=prefix)
             yield from rejection_findings(scope, view, is_cut_off=True)
             yield missing_keys.unused_finding(scope)

@@ -104,7 +104,7 @@ def test_the_status_predicts_what_a_fault_of_etcd_does(
         pair.wait_for_contact()
     systemctl(nodes, "stop", 1, 2)
     pair.wait_until(lambda: pair.leader is None, "demotion")
-    assert await_findings(stack, pair, "quorum-demoted")["verdict"] == "NO PRIMARY in 1 of 1 scope"
+    assert await_findings(stack, pair, "quorum-demoted")["verdict"].startswith("PRIMARY UNCERTAIN")
     systemctl(nodes, "start", 1, 2)
     pair.wait_until(lambda: pair.leader is not None, "primary")
     await_findings(stack, pair)

@@ -8,21 +8,32 @@ from typing import NamedTuple
 
 from etcd_component.etcd_api.versions import lists_members_without_login
 
-_FIXED_IN_SERIES = {(3, 3): 9, (4, 0): 8}
-_FIXED = (4, 1, 1)
+_Release = tuple[int, ...]
+_LOGS_IN = ((3, 3, 9), (4, 0, 8), (4, 1, 1))
+_RETRIES = ((3, 3, 10), (4, 0, 9), (4, 1, 3))
 """`advice.clients.FIXED_PATRONI` names these releases in messages."""
 _MARGIN = 1.2
 
 
 def logs_in_for_leases(patroni: str) -> bool | None:
     """Tell whether a release logs in to list members and renew leases. None if it is unknown."""
+    return _has_fix(patroni, _LOGS_IN)
+
+
+def survives_a_stalled_leader(patroni: str) -> bool | None:
+    """Tell whether a release retries a renewal that a deposed leader of etcd has failed.
+
+    None if it is unknown. Source: patroni pull 3595.
+    """
+    return _has_fix(patroni, _RETRIES)
+
+
+def _has_fix(patroni: str, firsts: tuple[_Release, ...]) -> bool | None:
     match = re.match(r"(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?", patroni)
     if not match:
         return None
-    major, minor, patch = map(int, match.groups("0"))
-    return (major, minor, patch) >= _FIXED or patch >= _FIXED_IN_SERIES.get(
-        (major, minor), math.inf
-    )
+    release = tuple(map(int, match.groups("0")))
+    return release >= next((each for each in firsts if each[:2] == release[:2]), firsts[-1])
 
 
 def is_too_old(patroni: str, etcd: str, *, requires_login: bool) -> bool:

@@ -20,7 +20,7 @@ _MAX_CELL, _MIN_MEMBERS = 32, 12
 def verdict(report: PostgresReport) -> str:
     """Return the first line about PostgreSQL."""
     rows = report.rows
-    if report.reading.error:
+    if report.reading.error or (report.reading.doubt and not rows):
         return "UNKNOWN"
     word = "needs attention" if report.has_problems else "healthy"
     if not rows:
@@ -37,9 +37,10 @@ def lines(report: PostgresReport, terms: Terms, width: int, *, all_scopes: bool)
     yield f"PostgreSQL: {verdict(report)}"
     rows = report.rows if all_scopes else report.rows[:_MAX_ROWS]
     if rows:
-        yield from ["The table has the last known keys."] * report.reading.is_stale
+        is_stale = report.reading.is_stale
+        yield from ["The table has the last known keys, which may be outdated."] * is_stale
         yield ""
-        yield from _table(rows, None if all_scopes else width)
+        yield from _table(rows, None if all_scopes else width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
         yield f"  and {more} more; --all-scopes lists all"
     alike: dict[object, list[Finding]] = {}
@@ -58,8 +59,8 @@ def lines(report: PostgresReport, terms: Terms, width: int, *, all_scopes: bool)
         yield f"Further findings: {more}; --all-scopes lists all."
 
 
-def _table(rows: Sequence[ScopeRow], width: int | None) -> Iterator[str]:
-    cells = [_cells(row.scope) for row in rows]
+def _table(rows: Sequence[ScopeRow], width: int | None, *, is_stale: bool) -> Iterator[str]:
+    cells = [_cells(row.scope, is_stale=is_stale) for row in rows]
     if width is None:
         return table.lines([_COLUMNS, *cells])
     cells = [(*(table.shortened(each, _MAX_CELL) for each in row[:-1]), row[-1]) for row in cells]
@@ -68,11 +69,11 @@ def _table(rows: Sequence[ScopeRow], width: int | None) -> Iterator[str]:
     return (table.shortened(line, width) for line in (head, *body))
 
 
-def _cells(scope: Scope) -> tuple[str, ...]:
+def _cells(scope: Scope, *, is_stale: bool) -> tuple[str, ...]:
     return (
         scope.name + (" (standby)" if scope.is_standby else ""),
-        scope.leader or "none",
-        str(scope.leading.timeline or "") if scope.leading else "",
+        "unknown" if is_stale else scope.leader or "none",
+        str(scope.leading.timeline or "") if scope.leading and not is_stale else "",
         ", ".join(sorted({each.version for each in scope.servers} - {""})),
         "yes" if scope.is_paused else "no",
         "on" if scope.is_failsafe else "off",

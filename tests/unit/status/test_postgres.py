@@ -31,6 +31,7 @@ __all__ = ["plain_certificates"]
 PRIMARY = Server("db-1", True, version="4.1.5", timeline=3, hosts=("10.0.0.1",), lease_age=4)
 REPLICA = Server("db-2", version="4.1.5")
 MAIN = Scope("/pg/main/", name="main", servers=(PRIMARY, REPLICA), leader="db-1", system_id="7")
+FRAGILE = ("4.1.1", "4.1.2", "4.0.8", "3.3.9")
 GONE = replace(MAIN, servers=(), leader="")
 QUIET = replace(MAIN, servers=tuple(replace(each, lease_age=24) for each in MAIN.servers))
 
@@ -82,6 +83,11 @@ def words(report):
         (replace(MAIN, is_paused=True), "-scope-paused", "healthy"),
         (replace(MAIN, servers=(PRIMARY, Server("b", True))), "scope-two-primaries", "needs"),
         (led_by(version="4.1.0"), "patroni-too-old", "needs attention"),
+        *((led_by(version=each), "-patroni-fragile", "healthy") for each in FRAGILE),
+        *(
+            (led_by(version=each), "", "healthy")
+            for each in ("4.1.3", "4.0.9", "3.3.10", "5.0", "")
+        ),
         (replace(MAIN, prefix="/pg/main/0/", name="main/0"), "", "healthy"),
         (replace(MAIN, prefix="/service/other/"), "-scope-no-keys", "healthy"),
     ],
@@ -95,7 +101,7 @@ def test_a_scope_gets_a_verdict_that_leaves_that_on_etcd_alone(seen, scope, keys
 
 
 def test_without_patroni_nothing_is_added(well):
-    assert report(well, skipped=("/registry/",)).postgres is None
+    assert report(well).postgres is None
     assert report(off(well, 1, 2, 3), error="no voter").postgres is None
     assert "postgres" not in formats.as_json("prod", [report(well)])["clusters"][0]
 
@@ -109,11 +115,11 @@ def test_unreadable_keys_are_never_healthy(well, seen):
 
 def test_an_old_patroni_works_without_authentication(seen):
     seen = replace(seen, status=replace(seen.status, rbac=False))
-    assert found(report(seen, led_by(version="4.1.0"))) == ""
+    assert found(report(seen, led_by(version="4.1.0"))) == "-patroni-fragile"
 
 
 def test_causes_that_etcd_does_not_log_are_suggested(well, seen):
-    assert "This etcd needs Patroni 4.1.1" in words(report(seen, GONE))
+    assert "fails with this etcd: use 4.1.3" in words(report(seen, GONE))
     assert "no client has the right" in words(report(well, GONE))
     assert "no client has the right" not in words(report(seen, GONE))
 
@@ -188,27 +194,29 @@ def test_the_deletion_of_a_retired_scope_is_no_step_and_spares_other_scopes(well
 
 
 @pytest.mark.parametrize(
-    ("scope", "key", "has_primary"),
+    ("scope", "key"),
     [
-        (MAIN, "quorum-demoted", False),
-        (replace(MAIN, is_failsafe=True), "quorum-failsafe", None),
-        (replace(GONE, is_failsafe=True), "quorum-demoted", False),
-        (led_by(is_paused=True), "quorum-paused", None),
-        (replace(MAIN, is_paused=True), "quorum-demoted", False),
+        (MAIN, "quorum-demoted"),
+        (replace(MAIN, is_failsafe=True), "quorum-failsafe"),
+        (replace(GONE, is_failsafe=True), "quorum-demoted"),
+        (led_by(is_paused=True), "quorum-paused"),
+        (replace(MAIN, is_paused=True), "quorum-demoted"),
     ],
 )
-def test_without_a_quorum_the_last_keys_tell_what_patroni_does(seen, scope, key, has_primary):
+def test_without_a_quorum_the_last_keys_tell_what_patroni_does(seen, scope, key):
     result = report(with_status(off(seen, 2, 3), 1, **NO_LEADER), scope, is_stale=True)
-    assert (found(result), result.postgres.rows[0].has_primary) == (key, has_primary)
+    assert (found(result), result.postgres.rows[0].has_primary) == (key, None)
+    assert "db-1" not in result.postgres.findings[0].message
+    assert " main unknown " in words(result)
     assert text(result).split("\n\n")[-1].startswith("Fix:")
     assert result.exit_status(fail_on_postgres=True) == 2
 
 
 def test_members_that_run_but_do_not_answer_here_prove_no_demotion(seen):
     seen = silent(silent(silent(seen, 1), 2), 3)
-    assert "UNCERTAIN" in text(report(seen, MAIN, is_stale=True))
+    assert "if it cannot reach etcd either" in words(report(seen, MAIN, is_stale=True))
     seen = with_facts(with_facts(seen, 1, unit="inactive"), 2, unit="inactive")
-    assert "NO PRIMARY" in text(report(seen, MAIN, is_stale=True))
+    assert "without a quorum, Patroni demotes" in words(report(seen, MAIN, is_stale=True))
 
 
 def test_under_nospace_the_fix_is_that_of_etcd(seen):
@@ -244,3 +252,22 @@ def test_the_json_is_documented_and_has_the_exit_status(seen, monkeypatch, capsy
     assert status == json.loads(printed)["exit"] == flag
     page = (PACKAGE.parent / "docs/reference/status.md").read_text()
     assert [key for key in re.findall(r'"(\w+)": ', printed) if f"`{key}`" not in page] == []
+
+
+@pytest.mark.parametrize("scope", [replace(MAIN, is_failsafe=True), led_by(is_paused=True)])
+@pytest.mark.parametrize("kinds", [{"patroni"}, {"patroni", "vip-manager"}])
+def test_a_primary_that_outlives_the_quorum_may_lose_its_address(seen, scope, kinds):
+    seen = replace(seen, cluster=replace(seen.cluster, client_kinds=frozenset(kinds)))
+    said = words(report(with_status(off(seen, 2, 3), 1, **NO_LEADER), scope, is_stale=True))
+    assert "virtual IP" in said
+    assert ("vip-manager" in said) == ("vip-manager" in kinds)
+
+
+def test_stale_or_skipped_keys_do_not_show_that_there_is_no_scope(well, seen):
+    for result, key in (
+        (report(with_status(off(seen, 2, 3), 1, **NO_LEADER), is_stale=True), "scopes-unreadable"),
+        (report(seen, skipped=("/pg/",)), "-scopes-not-searched"),
+        (report(well, skipped=("/pg/",)), "-scopes-not-searched"),
+    ):
+        assert found(result) == key
+        assert "PostgreSQL: UNKNOWN" in text(result)

@@ -18,6 +18,12 @@ TOO_OLD = FindingType(
     "A member's Patroni is [too old](../clients/patroni.md#versions) for a running etcd.",
     urgency=Urgency.CAUSE,
 )
+FRAGILE = FindingType(
+    "patroni-fragile",
+    Section.POSTGRES,
+    "A note: a member's [release of Patroni](../clients/patroni.md#versions) may demote its"
+    " primary when etcd's leader stalls.",
+)
 SHORT_TIMES = FindingType(
     "patroni-times",
     Section.POSTGRES,
@@ -27,7 +33,12 @@ SHORT_TIMES = FindingType(
 
 
 def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
-    """Report the members whose Patroni fails with any running member of etcd."""
+    """Report the members whose Patroni fails with any running member of etcd, or in a stall."""
+    update = by_hand(
+        Action.OTHER,
+        f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it;"
+        " a restart stops PostgreSQL unless the scope is paused",
+    )
     rbac = view.observation.status.rbac
     for etcd in sorted({row.observed.version for row in view.etcd.rows}):
         if old := [
@@ -39,12 +50,18 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
                 f"Patroni on {some_of(old)} is too old for etcd {etcd}: it cannot renew its lease,"
                 " and so demotes its primary"
             )
-            update = (
-                f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it;"
-                " a restart stops PostgreSQL unless the scope is paused"
-            )
-            yield Finding(TOO_OLD, problem, by_hand(Action.OTHER, update), scope.name)
+            yield Finding(TOO_OLD, problem, update, scope.name)
             return
+    if fragile := [
+        f"{each.name} ({each.version})"
+        for each in scope.servers
+        if compatibility.survives_a_stalled_leader(each.version) is False
+    ]:
+        problem = (
+            f"Patroni on {some_of(fragile)} may demote its primary when etcd's leader stalls for"
+            " three seconds, also in failsafe mode"
+        )
+        yield Finding(FRAGILE, problem, update, scope.name, note=True)
 
 
 def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:

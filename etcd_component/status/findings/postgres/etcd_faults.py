@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.clients import VIP_MANAGER
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
@@ -12,17 +13,20 @@ from etcd_component.status.results import Finding
 DEMOTED = FindingType(
     "quorum-demoted",
     Section.POSTGRES,
-    "etcd has no quorum, so the scope has no primary.",
+    "etcd has no quorum. By the last known keys, nothing keeps the scope's primary.",
     traits=Trait.OUTAGE,
     urgency=Urgency.OUTAGE,
 )
 KEPT_BY_FAILSAFE = FindingType(
     "quorum-failsafe",
     Section.POSTGRES,
-    "etcd has no quorum. The failsafe mode keeps the primary while all its members answer.",
+    "etcd has no quorum. If the failsafe mode is still on, it keeps the primary while all its"
+    " members answer, but vip-manager 5.0 drops the virtual IP.",
 )
 KEPT_BY_PAUSE = FindingType(
-    "quorum-paused", Section.POSTGRES, "etcd has no quorum. The pause keeps the primary."
+    "quorum-paused",
+    Section.POSTGRES,
+    "etcd has no quorum. If the pause still holds, it keeps the primary.",
 )
 NO_WRITES = FindingType(
     "scopes-read-only",
@@ -39,32 +43,42 @@ SPLIT = FindingType(
 
 
 def quorum_finding(scope: Scope, view: PostgresView) -> Finding:
-    """Say what Patroni does without a quorum, to judge by the last keys of a scope."""
+    """Say what Patroni does without a quorum, to judge by the last keys of a scope.
+
+    It names no primary, because the keys' member may have missed a failover.
+    """
     when = "without a quorum" if view.is_quorum_lost else "if it cannot reach etcd either"
     leader = scope.leading
     if leader.is_paused if leader else scope.is_paused:
-        kind, effect = KEPT_BY_PAUSE, "leaves PostgreSQL as it is, because the scope is paused"
+        kind, effect = KEPT_BY_PAUSE, "leaves PostgreSQL as it is, if the scope is still paused"
     elif not scope.leader:
-        kind, effect = DEMOTED, "cannot elect the leader that this scope already lacked"
+        kind, effect = DEMOTED, "cannot elect a leader, and the last known keys have none"
     elif scope.is_standby:
-        kind, effect = DEMOTED, "cannot replace the leader of this standby cluster"
+        kind, effect = DEMOTED, "cannot replace the leader of what was last a standby cluster"
     elif scope.is_failsafe:
-        kind, effect = (
-            KEPT_BY_FAILSAFE,
-            (
-                f"keeps the primary {scope.leader} in failsafe mode, but only while all members of"
-                " the scope answer it. No failover is possible, so stop or restart none of them"
-            ),
+        kind = KEPT_BY_FAILSAFE
+        effect = (
+            "keeps its primary if the failsafe mode is still on, but only while all members of"
+            " the scope answer it. No failover is possible, so stop or restart none of them"
         )
     else:
-        kind, effect = (
-            DEMOTED,
-            (
-                f"demotes the primary {scope.leader} within {scope.ttl} s, and PostgreSQL takes no"
-                " writes. Promote no server by hand: Patroni elects a leader once etcd is back"
-            ),
+        kind = DEMOTED
+        effect = (
+            f"demotes its primary within {scope.ttl} s, and PostgreSQL takes no writes, unless the"
+            " last known keys have missed a pause or the failsafe mode. Promote no server by hand:"
+            " Patroni elects a leader once etcd is back"
         )
-    return Finding(kind, f"{when}, Patroni {effect}", member=scope.name)
+    if kind is not DEMOTED:
+        effect += f". {_virtual_ip(view)}"
+    check = "`select pg_is_in_recovery()` on each server shows the primary: only that one says f"
+    return Finding(kind, f"{when}, Patroni {effect}. {check}", member=scope.name)
+
+
+def _virtual_ip(view: PostgresView) -> str:
+    if VIP_MANAGER in view.etcd.cluster.client_kinds:
+        return "vip-manager 5.0 drops the virtual IP all the same, so use the primary's own address"
+    # A vip-manager may share Patroni's login, as it does on Pigsty.
+    return "A virtual IP that depends on etcd may be gone all the same"
 
 
 def alarm_findings(view: PostgresView) -> Iterator[Finding]:
@@ -85,7 +99,8 @@ def split_finding(scope: Scope, view: PostgresView) -> Finding:
         if reading and not reading.error:
             seen = reading.scope(scope.prefix)
             leader = seen.leader if seen and seen.is_live else ""
-            members.setdefault(leader or "none", []).append(member.name)
+            leader = "unknown" if reading.is_stale else leader or "none"
+            members.setdefault(leader, []).append(member.name)
     leaders = ", ".join(f"{leader} on {join_words(names)}" for leader, names in members.items())
     problem = "each side of etcd has its own keys, so it may have two primaries"
     check = f"on each server of {scope.name}, run `select pg_is_in_recovery()`: only one may say f"

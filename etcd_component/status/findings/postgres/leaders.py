@@ -109,7 +109,7 @@ def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     versions = filter(None, (row.observed.version for row in view.etcd.rows))
     is_strict = view.observation.status.rbac and not all(map(lists_members_without_login, versions))
     if kind is NO_MEMBERS and is_strict:
-        return f"{look}. This etcd needs Patroni {FIXED_PATRONI}"
+        return f"{look}. An old Patroni fails with this etcd: use {FIXED_PATRONI}"
     return look
 
 

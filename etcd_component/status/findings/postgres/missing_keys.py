@@ -34,7 +34,7 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
         )
         look = by_hand(Action.LOOK, "run `patronictl list` on a database server")
         yield Finding(UNREADABLE, problem, NO_REMEDY if view.etcd.exit else look)
-    elif reading.error:
+    elif reading.error or (reading.is_stale and not reading.scopes):
         yield Finding(
             UNREADABLE,
             "Patroni's keys cannot be read. Without a quorum, Patroni demotes each primary, unless"

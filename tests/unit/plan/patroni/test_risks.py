@@ -210,7 +210,7 @@ def test_an_adoption_is_refused_only_if_its_upgrade_outdates_patroni(expected, f
         ),
         ("removal", "After the update, declare a client"),
         ("certificate in use", "Revoke the former certificate in the next update"),
-        ("upgrade, old Patroni", "first run `patronictl pause --wait`, update Patroni to 4.1.1"),
+        ("upgrade, old Patroni", "first run `patronictl pause --wait`, update Patroni to 4.1.3"),
         ("port", "vip-manager drops the address once Patroni has been cut off for `ttl`, 30 s"),
         ("one of two clients", "must show pg2"),
         ("unknown certificate", "must not show 1F"),

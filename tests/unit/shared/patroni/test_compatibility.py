@@ -22,7 +22,7 @@ def test_an_old_release_fails_only_where_leases_need_a_login(release):
 
 
 @pytest.mark.parametrize(
-    "release", [*re.findall(r"\d\.\d\.\d", FIXED_PATRONI), "4.0.10", "5.0", "", "x", "9" * 5000]
+    "release", [*re.findall(r"\d\.\d\.\d+", FIXED_PATRONI), "4.0.10", "5.0", "", "x", "9" * 5000]
 )
 def test_a_fixed_or_unknown_release_is_not_too_old(release):
     assert not is_too_old(release, "3.7.0", requires_login=True)
