@@ -84,7 +84,7 @@ GROUPS: Final = {
 # By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
 ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "stack": ("STACK",
-        "such as prod; outside a project, ORG/PROJECT/STACK; if omitted, the selected one",
+        "prod or ORG/prod; outside a project, ORG/PROJECT/STACK; if omitted, the selected one",
         {"nargs": "?"}),
     "name": ("NAME", "the client, as it is declared in the stack", {}),
     "directory": ("DIR", "the directory to write the files into", {"type": Path}),
@@ -142,7 +142,8 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--ssh-key": ("FILE", "private key for the nodes, or `agent`", {}),
     "--ssh-port": ("PORT", "SSH port of the nodes", {"type": int}),
     "--ssh-user": ("NAME", "login name on the nodes", {}),
-    "--stack": ("NAME", "name of the stack; default %(default)s", {"default": "prod"}),
+    "--stack": ("NAME", "the stack, in Pulumi Cloud also ORG/STACK; default %(default)s",
+        {"default": "prod"}),
     "--typed": ("", "write Python instead of an inventory", {}),
     "--use-proxy": ("", "reach S3 from this machine through the proxy of the nodes", {}),
     "--wait": ("SECONDS", "repeat the check for up to this long", {"type": int, "default": 0}),
@@ -291,10 +292,17 @@ def parse(words: list[str]) -> dict[str, Any]:
     if extra:
         problem = suggestions.of_arguments(extra, COMMANDS[name][1].split())
         parser.error(f"{problem} {_PASSED_ON}" if name in _PASS_ON else problem)
-    if "directory" in found and found.stack is None and found.directory.name in rest:
+    if "directory" in found and found.stack is None and str(found.directory) in rest:
         # `monitoring prod` must not write the keys of the selected stack into ./prod.
-        first = getattr(found, "name", found.directory.name)
-        if first in project.stacks():
+        first = getattr(found, "name", str(found.directory))
+        if _is_stack(first):
             fix = f"If {found.directory} is the directory, write ./{found.directory}"
             parser.error(f"{first} is a stack, so DIR is missing. {fix}")
     return vars(found) | passed_on
+
+
+def _is_stack(word: str) -> bool:
+    """Tell a stack of this project from a path such as out/prod, which only Pulumi can do."""
+    if word.rpartition("/")[2] not in project.stacks() or word.startswith(("/", "../")):
+        return False
+    return "/" not in word or project.has_stack(word)

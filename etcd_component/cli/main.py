@@ -8,7 +8,7 @@ import sys
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.cli.arguments import UNREADABLE, parse
-from etcd_component.cli.project import selected_stack
+from etcd_component.cli.project import selected_namesake, selected_stack
 from etcd_component.cli.terminal import say
 from etcd_component.model.errors import InvalidInventory, ReportedError
 
@@ -31,6 +31,8 @@ def main() -> int:
     try:
         if arguments.get("stack") == "":
             raise ReportedError("STACK is empty; name a stack")
+        if arguments.get("stack") and name != "init":
+            _warn_of_namesake(arguments["stack"])
         if arguments.get("stack", "") is None and not arguments.get("passphrase_file"):
             arguments["stack"] = selected_stack()
         run = getattr(importlib.import_module(f"{__package__}.commands.{module}"), function)
@@ -40,6 +42,14 @@ def main() -> int:
     except ReportedError as error:
         say(f"{name}: {_worded(error, arguments.get('stack'))}")
         return int(failure)
+
+
+def _warn_of_namesake(stack: str) -> None:
+    if selected := selected_namesake(stack):
+        say(
+            f"warning: {stack} is the stack of your default organization, and not the selected"
+            f" {selected}. If you mean that one, write {selected}."
+        )
 
 
 def _worded(error: ReportedError, stack: str | None) -> str:

@@ -1,13 +1,16 @@
 """The Pulumi project of the current directory."""
 
+import json
 import os
 from collections.abc import Collection
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import yaml
 
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend
 
 
@@ -36,15 +39,60 @@ def stacks() -> list[str]:
     return sorted(each.stem.removeprefix("Pulumi.") for each in files)
 
 
-def name_of(stack: str) -> str:
-    """The project of a stack, from its full name or else the project file; empty if unknown."""
-    return "".join(stack.split("/")[1:-1]) or settings().get("name", "")
+def parts_of(stack: str) -> StackName:
+    """Return the parts of a stack's name. Its project is by default that of the project file."""
+    return StackName.parse(stack, str(settings().get("name", "")))
+
+
+def has_stack(stack: str) -> bool:
+    """Tell whether Pulumi finds a stack of this name."""
+    try:
+        return bool(backend.full_name(stack))
+    except ReportedError:
+        return False
+
+
+def backend_url() -> str:
+    """Return the backend that Pulumi would use here; empty if none is set."""
+    url = os.environ.get("PULUMI_BACKEND_URL") or (settings().get("backend") or {}).get("url")
+    home = Path(os.environ.get("PULUMI_HOME") or "~/.pulumi").expanduser()
+    with suppress(OSError, ValueError):
+        url = url or json.loads((home / "credentials.json").read_text()).get("current")
+    return str(url or "")
+
+
+def is_cloud(url: str) -> bool:
+    """Tell whether a backend is Pulumi Cloud, the only one that has organizations."""
+    return url.startswith(("https://", "http://"))
+
+
+def selected_namesake(stack: str) -> str:
+    """Return the selected stack if only an organization, which `stack` omits, tells them apart."""
+    if "/" not in stack and is_cloud(backend_url()):
+        with suppress(ReportedError):
+            if (selected := _shortest(backend.full_name(""))).endswith(f"/{stack}"):
+                return selected
+    return ""
+
+
+def _shortest(full_name: str) -> str:
+    """Leave out the parts that Pulumi adds again. Only it knows the default organization."""
+    parts = StackName.parse(full_name)
+    if parts.project != settings().get("name"):
+        return full_name
+    with suppress(backend.PulumiError):
+        if backend.full_name(parts.name) == full_name:
+            return parts.name
+    return f"{full_name.partition('/')[0]}/{parts.name}"
 
 
 def selected_stack() -> str:
-    """The stack that `pulumi` would act on. Raises ReportedError."""
+    """The stack that `pulumi` would act on, as `--stack` takes it. Raises ReportedError."""
+    if named := os.environ.get("PULUMI_STACK"):
+        # Pulumi may complete this variable with another organization than it adds to `--stack`.
+        return selected_namesake(named) or named
     try:
-        return os.environ.get("PULUMI_STACK") or backend.selected_stack()
+        return _shortest(backend.full_name(""))
     except backend.PulumiError as error:
         if isinstance(error, backend.NoAccessError) and file():
             raise ReportedError(error.reason) from None

@@ -65,7 +65,8 @@ class Stack:
     @cached_property
     def values(self) -> Mapping[str, str]:
         """Its configuration by full key; empty outside its project."""
-        is_here = project.file() and project.name_of(self.name) == project.settings().get("name")
+        own = project.parts_of(self.name).project
+        is_here = project.file() and own == project.settings().get("name")
         return backend.configuration(self.name) if is_here else {}
 
     @cached_property

@@ -22,6 +22,7 @@ from etcd_component.inventory.stack_config import (
     GetSetting,
 )
 from etcd_component.inventory.values import Foreign
+from etcd_component.model.stack_name import StackName
 from etcd_component.model.text import decode
 
 _TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
@@ -130,7 +131,7 @@ def _default_file(stack: str, directory: Path) -> Path:
     project = next(filter(Path.is_file, candidates), directory / "Pulumi.yaml")
     declared = _document(project).get("stackConfigDir")
     folder = str(declared.value) if declared else ""
-    return project.parent / folder / f"Pulumi.{stack.rpartition('/')[2]}{project.suffix}"
+    return project.parent / folder / f"Pulumi.{StackName.parse(stack).name}{project.suffix}"
 
 
 def _document(file: Path) -> Mapping[str, yaml.Node]:

@@ -28,6 +28,7 @@ _NO_ACCESS = {
     ),
 }
 """Our advice, by a part of Pulumi's error."""
+_FULL_NAMES = "--fully-qualify-stack-names"
 _SECONDS = 120
 """Limit of one command; the backend may be a remote one."""
 
@@ -91,15 +92,18 @@ def configuration(stack: str) -> Mapping[str, str]:
     return {key: value.get("value", "") for key, value in values.items()}
 
 
-def selected_stack() -> str:
-    """The name of the stack that `pulumi stack select` or `init` chose last."""
-    return _pulumi("", "find the name", ["stack", "--show-name"]).strip()
+def full_name(stack: str) -> str:
+    """Return ORG/PROJECT/STACK of an existing stack; for "", that of the selected one."""
+    return _pulumi(stack, "find the name", ["stack", "--show-name", _FULL_NAMES]).strip()
 
 
-def summary(stack: str, environment: Mapping[str, str]) -> Mapping[str, Any] | None:
-    """The stack's entry in `pulumi stack ls`; None if the project has no such stack."""
-    text = _pulumi(stack, "look for the state", ["stack", "ls", "--json"], environment=environment)
-    return next((each for each in json.loads(text) if each["name"] == stack), None)
+def summaries(stack: str, environment: Mapping[str, str]) -> list[Mapping[str, Any]]:
+    """Return the project's entries in `pulumi stack ls`, to look for a stack among them.
+
+    Their names omit the default organization, unless `stack` names an organization itself.
+    """
+    arguments = ["stack", "ls", "--json", *([_FULL_NAMES] if "/" in stack else [])]
+    return [*json.loads(_pulumi(stack, "look for the state", arguments, environment=environment))]
 
 
 def select_stack(stack: str, *, create: bool) -> None:

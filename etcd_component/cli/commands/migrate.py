@@ -11,6 +11,7 @@ from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.model import deprecated, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend, formats, release_0_1
 
 
@@ -41,7 +42,7 @@ def _save(stack: str, state: Mapping[str, Any]) -> Path:
     """Write a state to a file that is named after its content, so that it replaces no other."""
     text = json.dumps(state, indent=2)
     digest = hashlib.sha256(text.encode()).hexdigest()[:8]
-    name = f"{stack.rpartition('/')[2]}-before-migration-{digest}.json"
+    name = f"{StackName.parse(stack).file_stem}-before-migration-{digest}.json"
     try:
         atomic_write.write_files(Path.cwd(), {name: text})
     except OSError as error:

@@ -4,13 +4,14 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
-from etcd_component.cli import atomic_write, terminal
+from etcd_component.cli import atomic_write, project, terminal
 from etcd_component.cli.commands import outputs
 from etcd_component.cli.stack import checked
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.monitor import RUNBOOK_URL
+from etcd_component.model.stack_name import StackName
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 
@@ -55,18 +56,21 @@ def _previous_files(directory: Path, stack: str) -> list[str]:
     if not file.exists():
         return []
     manifest = json.loads(file.read_text(encoding="utf-8"))
-    if manifest["stack"] != stack:
+    own = project.parts_of(stack)
+    # Up to release 0.6, a manifest has no project.
+    writer = StackName.parse(manifest["stack"], manifest.get("project", own.project))
+    if writer != own:
+        other = "" if writer.project == own.project else f" of the project {writer.project}"
         raise ReportedError(
-            f"{directory} has the files of the stack {manifest['stack']}; choose another directory"
-            f" for the stack {stack}"
+            f"{directory} has the files of the stack {manifest['stack']}{other}; choose another"
+            f" directory for the stack {stack}, or delete {file} to replace them"
         )
     return list(manifest["files"])
 
 
 def _write_manifest(directory: Path, stack: str, files: Sequence[str]) -> None:
-    atomic_write.write_files(
-        directory, {_MANIFEST: json.dumps({"stack": stack, "files": files}) + "\n"}
-    )
+    manifest = {"stack": stack, "project": project.parts_of(stack).project, "files": files}
+    atomic_write.write_files(directory, {_MANIFEST: json.dumps(manifest) + "\n"})
 
 
 def _remove(directory: Path, path: str) -> bool:

@@ -14,6 +14,7 @@ from etcd_component.cli import project
 from etcd_component.cli.terminal import say
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.state import backend, integrity
 
 
@@ -25,8 +26,13 @@ def run(stack: str) -> None:
             f" unlock the stack: pulumi cancel --stack {stack}\nIf Pulumi reports a snapshot"
             f" integrity failure, repair the state: pulumi state repair --stack {stack}"
         )
-    if not project.name_of(stack):
-        raise ReportedError(f"there is no project here; write organization/PROJECT/{stack}")
+    parts = project.parts_of(stack)
+    if parts.organization or not parts.project:
+        problem = (
+            "this backend has no organizations" if parts.project else "there is no project here"
+        )
+        full_name = f"{NO_ORGANIZATION}/{parts.project or 'PROJECT'}/{parts.name}"
+        raise ReportedError(f"{problem}; write {full_name}")
     recover(stack)
     say(f"The stack {stack} is not locked.")
 
@@ -36,8 +42,9 @@ def recover(stack: str) -> None:
 
     Raises ReportedError if a run may be active, or if the state is damaged.
     """
-    directory, name = _backend_directory(), stack.rpartition("/")[2]
-    if directory is None or not (owner := project.name_of(stack)):
+    directory, parts = _backend_directory(), project.parts_of(stack)
+    owner, name = parts.project, parts.name
+    if directory is None or parts.organization or not owner:
         return
     for lock in sorted((directory / "locks/organization" / owner / name).glob("*.json")):
         with contextlib.suppress(FileNotFoundError):  # That run has just ended.
@@ -60,11 +67,7 @@ def recover(stack: str) -> None:
 
 def _backend_directory() -> Path | None:
     """That of the backend which Pulumi would use; None unless it is a `file://` one."""
-    url = os.environ.get("PULUMI_BACKEND_URL") or project.settings().get("backend", {}).get("url")
-    home = Path(os.environ.get("PULUMI_HOME") or "~/.pulumi").expanduser()
-    with contextlib.suppress(OSError, ValueError):
-        url = url or json.loads((home / "credentials.json").read_text()).get("current")
-    scheme, _, path = (url or "").partition("?")[0].partition("://")
+    scheme, _, path = project.backend_url().partition("?")[0].partition("://")
     return Path(path).expanduser() / ".pulumi" if scheme == "file" else None
 
 

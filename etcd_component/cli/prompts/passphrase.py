@@ -69,7 +69,7 @@ def _chosen() -> str:
 
 
 def _offered_file(stack: str) -> Path | None:
-    name = f".config/etcd-cluster/{project.name_of(stack)}.{stack}.passphrase"
+    name = f".config/etcd-cluster/{project.parts_of(stack).file_stem}.passphrase"
     file = Path.home() / name
     if os.path.lexists(file):
         terminal.show(f"It is not saved, because ~/{name} exists already.")

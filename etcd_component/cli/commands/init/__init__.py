@@ -22,6 +22,7 @@ from etcd_component.cli.stack import AGENT, Stack, checked
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend
 
 
@@ -56,7 +57,8 @@ def run(
         passphrase_file and _absolute(passphrase_file),
         host_keys or (),
     )
-    _require_usable(blueprint.stack, answers)
+    _require_usable(answers)
+    blueprint = replace(blueprint, stack=_as_in_shell(blueprint.stack))
     if blueprint.is_written:
         blueprint.require_same()
     else:
@@ -78,8 +80,8 @@ def _absolute(path: str | Path) -> Path:
 
 
 def _checked(given: Blueprint) -> Blueprint:
-    if not re.fullmatch(r"[\w.-]{1,100}", given.stack, re.ASCII):
-        fix = "use letters, digits, '-', '_' and '.'"
+    if not re.fullmatch(r"(\w[\w.-]*/([\w.-]{1,100}/)?)?[\w.-]{1,100}", given.stack, re.ASCII):
+        fix = "write STACK, ORG/STACK or ORG/PROJECT/STACK with letters, digits, '-', '_' and '.'"
         raise ReportedError(f"--stack {given.stack} is no name; {fix}")
     if given.nodes and _resembles_node(str(given.folder), given.nodes):
         terminal.say(
@@ -113,26 +115,34 @@ def _resembles_node(name: str, nodes: Sequence[str]) -> bool:
     return bool(is_address) or own in others
 
 
-def _require_usable(stack: str, answers: _Answers) -> None:
+def _require_usable(answers: _Answers) -> None:
     for fingerprint in answers.host_keys:
         if not re.fullmatch(r"SHA256:[A-Za-z0-9+/]{43}", fingerprint):
             raise ReportedError("--host-key takes SHA256:..., as `ssh-keygen -l` prints it")
     if not shutil.which("pulumi"):
         raise ReportedError(f"{backend.NOT_INSTALLED}, or add --files-only")
+
+
+def _as_in_shell(stack: str) -> str:
+    """Return the name with any organization of PULUMI_STACK, on which later commands act."""
     selected = os.environ.get("PULUMI_STACK") or stack
-    if selected.rpartition("/")[2] != stack:
+    theirs = StackName.parse(selected, StackName.parse(stack).project)
+    if theirs.organization and theirs.name == stack:
+        return selected
+    if theirs != StackName.parse(stack, theirs.project):
         raise ReportedError(
             f"PULUMI_STACK has set this shell up for the stack {selected}, and not for {stack};"
             " use a new shell without it"
         )
+    return stack
 
 
 def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
-    stack, inside = blueprint.stack, replace(blueprint, folder=Path())
     enter = _enter(blueprint)
     with contextlib.chdir(blueprint.folder), contextlib.ExitStack() as held:
         environment.install()
-        place = state.choose(stack, Path(blueprint.stack_file), answers.place)
+        place = state.choose(blueprint.stack, Path(blueprint.stack_file), answers.place)
+        stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
         # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
         if inside.lacks_nodes:
             again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
@@ -225,13 +235,19 @@ def _missing_nodes(blueprint: Blueprint) -> str:
 def _show_manual_steps(blueprint: Blueprint) -> None:
     if blueprint.lacks_nodes:
         dialog.explain(_missing_nodes(blueprint))
+    login = [
+        "pulumi login --local",
+        f"export {passphrase.FILE_VARIABLE}=FILE_WITH_A_NEW_PASSPHRASE",
+    ]
+    if StackName.parse(blueprint.stack).organization:
+        login = ["pulumi login"]
+    again = shlex.join(["etcd-cluster", "init", *_stack_flag(blueprint.stack)])
     dialog.explain(
-        "Typed on a terminal, `etcd-cluster init` in the project does the rest. To do it yourself,"
+        f"Typed on a terminal, `{again}` in the project does the rest. To do it yourself,"
         " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
         *_enter(blueprint),
         "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
-        "pulumi login --local",
-        f"export {passphrase.FILE_VARIABLE}=FILE_WITH_A_NEW_PASSPHRASE",
+        *login,
         f"pulumi stack init {blueprint.stack}",
         "etcd-cluster up",
     )

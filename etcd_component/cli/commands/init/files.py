@@ -14,6 +14,7 @@ from etcd_component.cli import installation, terminal
 from etcd_component.cli.stack import inventory_of
 from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import StackName
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so that they are no real machine's."""
@@ -76,7 +77,7 @@ class Blueprint:
     @property
     def stack_file(self) -> str:
         """Its path in the project."""
-        return f"stacks/Pulumi.{self.stack}.yaml"
+        return f"stacks/Pulumi.{StackName.parse(self.stack).name}.yaml"
 
     @property
     def is_written(self) -> bool:
@@ -109,6 +110,7 @@ class Blueprint:
         }
         inventory = inventory_of(nodes, **{f"etcd_{each}": parameters[each] for each in parameters})
         name = re.sub(r"[^\w.-]+", "-", self.folder.resolve().name, flags=re.ASCII) or "etcd"
+        name = StackName.parse(self.stack, name).project
         config = {"etcd:inventory": inventory, "etcd:sshUser": user, "etcd:sshPrivateKeyFile": key}
         config = {setting: value for setting, value in config.items() if value and not self.typed}
         settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
@@ -132,6 +134,7 @@ class Blueprint:
             )
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
+            ("the project in --stack", "Pulumi.yaml", StackName.parse(self.stack).project),
             ("--ssh-user", self.file_of_nodes, self.ssh_user),
             ("--ssh-key", self.file_of_nodes, self.ssh_key),
             ("--mirror", self.file_of_nodes, self.mirror),

@@ -7,8 +7,10 @@ import json
 import os
 import pwd
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from etcd_component.cli import project, terminal
 from etcd_component.cli.prompts import dialog
@@ -24,6 +26,8 @@ _PASSWORD = re.compile(r"://[^/@]*:[^/@]*@|[?&]password=")
 class Place:
     """What a backend means for a stack."""
 
+    stack: str
+    """Its name, with the organization of a selected stack if none was given."""
     has_stack: bool
     needs_passphrase: bool
 
@@ -35,23 +39,49 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> Place:
     for source, other in (("backend.url in Pulumi.yaml", recorded), (_VARIABLE, _of_shell())):
         if other and other != url:
             raise ReportedError(f"{source} names another place for the state; use or remove it")
+    parts = project.parts_of(stack)
+    if parts.organization and not project.is_cloud(url):
+        raise ReportedError(
+            f"the stack {stack} names an organization, which only Pulumi Cloud has. Run"
+            f" `pulumi login` and keep the state there, or write --stack {parts.name}"
+        )
     settings = stack_file.read_text("utf-8", "replace")
     was_created = bool(re.search(r"(?m)^(encryptionsalt|encryptedkey):", settings))
     if url.startswith("file:///") and not was_created:
         directory = Path(url.removeprefix("file://").partition("?")[0])
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    has_stack = _has_own_stack(url, stack, was_created=was_created)
+    stack, found = _look_up(url, stack)
+    has_stack = _has_own_stack(url, stack, found, was_created=was_created)
     if not recorded and not _PASSWORD.search(url):
         with Path("Pulumi.yaml").open("a", encoding="utf-8") as stream:
             stream.write(f"\nbackend:\n  url: {json.dumps(url, ensure_ascii=False)}\n")
         terminal.show(f"Pulumi.yaml now names {url}.")
-    has_key_service = _is_service(url) or "\nencryptedkey:" in f"\n{settings}"
-    return Place(has_stack, "encryptionsalt:" in settings or not has_key_service)
+    has_key_service = project.is_cloud(url) or "\nencryptedkey:" in f"\n{settings}"
+    return Place(stack, has_stack, "encryptionsalt:" in settings or not has_key_service)
 
 
-def _has_own_stack(url: str, stack: str, *, was_created: bool) -> bool:
+def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:
+    """Return the stack that is meant, and its entry in Pulumi's list if it exists."""
+    listed, wanted = (
+        backend.summaries(stack, {**os.environ, _VARIABLE: url}),
+        project.parts_of(stack),
+    )
+    found = next((each for each in listed if project.parts_of(each["name"]) == wanted), None)
+    namesakes = [each for each in listed if "/" not in stack and each["name"].endswith(f"/{stack}")]
+    if selected := next((each for each in namesakes if each["current"]), None):
+        return selected["name"], selected
+    for each in () if found else namesakes:
+        terminal.say(
+            f"warning: {stack} is a new stack of your default organization, beside {each['name']}."
+            f" To work on that one, run `pulumi stack select {each['name']}`."
+        )
+    return stack, found
+
+
+def _has_own_stack(
+    url: str, stack: str, found: Mapping[str, Any] | None, *, was_created: bool
+) -> bool:
     """Raises ReportedError if the stack is missing although it was created, or is another's."""
-    found = backend.summary(stack, {**os.environ, _VARIABLE: url})
     if found is None:
         if was_created:
             raise ReportedError(
@@ -61,18 +91,18 @@ def _has_own_stack(url: str, stack: str, *, was_created: bool) -> bool:
             )
         return False
     # Pulumi Cloud leaves no trace in a stack file, so there the user's selection is the evidence.
-    if was_created or (found["current"] and (_is_service(url) or not found.get("resourceCount"))):
+    if was_created or (
+        found["current"] and (project.is_cloud(url) or not found.get("resourceCount"))
+    ):
         return True
-    way = f"run `pulumi stack select {stack}`" if _is_service(url) else "put its stack file back"
-    raise ReportedError(
-        f"this place already has a stack {stack} of a project {project.name_of(stack)}, whose"
-        " cluster `pulumi up` would change. For a new cluster, change `name` in Pulumi.yaml; to"
-        f" work on that one, {way}"
+    way = (
+        f"run `pulumi stack select {stack}`" if project.is_cloud(url) else "put its stack file back"
     )
-
-
-def _is_service(url: str) -> bool:
-    return url.startswith(("https://", "http://"))
+    raise ReportedError(
+        f"this place already has a stack {stack} of a project {project.parts_of(stack).project},"
+        " whose cluster `pulumi up` would change. For a new cluster, change `name` in Pulumi.yaml;"
+        f" to work on that one, {way}"
+    )
 
 
 def _asked() -> str:

@@ -49,7 +49,7 @@ class Desk:
         patch.setattr("getpass.getpass", self._answer)
         patch.setattr(dialog, "has_person", lambda: self.has_person)
         patch.setattr(environment, "install", lambda: None)
-        patch.setattr(backend, "summary", lambda *_: self.summary)
+        patch.setattr(backend, "summaries", self._list)
         patch.setattr(backend, "select_stack", self._select)
         patch.setattr(backend, "check_passphrase", self._check)
         patch.setattr(Stack, "declared_logins", lambda _: (settings, logins))
@@ -58,6 +58,9 @@ class Desk:
         self.agent = mock.Mock(return_value="")
         patch.setattr(Stack, "clusters", lambda *_: [cluster(2)])
         patch.setattr("etcd_component.status.collect.nodes.run_agent", self.agent)
+
+    def _list(self, stack, _):
+        return [{"name": stack, **self.summary}] if self.summary else []
 
     def _answer(self, _):
         answer = self.answers.pop(0)
@@ -77,7 +80,7 @@ class Desk:
             self.passphrases.append(Path(file).read_text().strip())
         if create:
             self.summary = {"current": True}
-            with Path(f"stacks/Pulumi.{stack}.yaml").open("a") as stream:
+            with Path(f"stacks/Pulumi.{stack.split('/')[-1]}.yaml").open("a") as stream:
                 stream.write("encryptionsalt: v1\n")
 
     def init(self, *answers, flags="", nodes="--node a.invalid --node b.invalid", folder="site"):
@@ -233,6 +236,8 @@ def test_the_password_of_a_backend_is_neither_shown_nor_recorded(desk, capsys):
         ({"PULUMI_STACK": "three"}, "", "PULUMI_STACK"),
         ({"PULUMI_BACKEND_URL": "s3://other"}, "--backend state", "PULUMI_BACKEND_URL"),
         ({"PULUMI_CONFIG_PASSPHRASE": "x"}, "--backend s --passphrase-file f", "would override"),
+        ({"PULUMI_STACK": "ada/prod"}, "--stack acme/prod", "PULUMI_STACK"),
+        ({}, "--stack acme/prod --backend state", "only Pulumi Cloud"),
         ({"PATH": "/missing"}, "", "not on PATH"),
         ({}, "--host-key yes", "SHA256:"),
         ({}, "--backend a?b", "without ?"),
@@ -365,3 +370,22 @@ def test_no_download_is_tried_if_none_is_needed_or_known(desk, capsys, argument,
     assert init_typed_with(desk, argument) == 0
     assert not desk.agent.called
     assert ("is ready" in capsys.readouterr().out) == is_ready
+
+
+def test_a_full_name_gives_the_project_its_name_and_no_file_a_slash(desk):
+    flags = "--stack organization/shop/prod"
+    assert desk.init("", "secret", "secret", "y", "y", "y", flags=flags) == 0
+    assert yaml.safe_load(Path("site/Pulumi.yaml").read_text())["name"] == "shop"
+    assert Path(".config/etcd-cluster/shop.prod.passphrase").exists()
+    assert desk.init(flags="--stack organization/other/prod") == 1
+
+
+def test_the_organization_of_the_shell_is_kept(desk, capsys):
+    desk.shell = {"PULUMI_STACK": "acme/prod"}
+    assert desk.init("https://api.invalid", "y", "y") == 0
+    assert "Created the stack acme/prod." in capsys.readouterr().out
+
+
+def test_the_manual_steps_for_an_organization_use_pulumi_cloud(desk, capsys):
+    assert desk.init(flags="--files-only --stack acme/prod") == 0
+    assert "  pulumi login\n  pulumi stack init acme/prod\n" in capsys.readouterr().out
