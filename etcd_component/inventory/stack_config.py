@@ -116,7 +116,9 @@ def _bastion(value: Any) -> ssh.Bastion:
     value = value.removeprefix("ssh://") if isinstance(value, str) else value
     if ":" in str(value).rpartition("@")[0]:
         raise InvalidValue("it has a : before the @; passwords are not supported", fix)
-    match = re.fullmatch(r"(?:([^@]+)@)?(\[[^]]+\]|[^:@]+)(?::(\d+))?", values.text(value))
+    match = re.fullmatch(
+        r"(?:([^@]+(?:@[^@]+)?)@)?(\[[^]]+\]|[^:@]+)(?::(\d+))?", values.text(value)
+    )
     if not match:
         raise InvalidValue(f"{values.shown(value)} is not a bastion", fix)
     user, host, port = match.groups()

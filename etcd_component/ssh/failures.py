@@ -148,14 +148,15 @@ def of_sudo(login: Login, log: str) -> Failure | None:
     """Why sudo did not run a command that has failed with this log; None if it did run it."""
     if not login.sudo:
         return None
-    first, lines = "", f"`{login.user} ALL=(ALL) NOPASSWD: ALL`"
+    user = re.sub(r"[\\ !=:,()#]", r"\\\g<0>", login.user)  # As sudoers(5) escapes a name.
+    first, lines = "", f"`{user} ALL=(ALL) NOPASSWD: ALL`"
     if _NO_SUDO.search(log):
         problem, first = "sudo is not installed", "install the package sudo, "
     elif (errors := [*_FROM_SUDO.finditer(log)]) and not _FROM_A_COMMAND.search(log):
         said = errors[-1][0].strip().rstrip(".")[:200]
         problem = f"{login.user} cannot become root ({said})"
         if re.search(r"\btty\b", said, re.IGNORECASE):
-            lines = f"`Defaults:{login.user} !requiretty` and then the line {lines}"
+            lines = f"`Defaults:{user} !requiretty` and then the line {lines}"
         elif re.search(r"setuid|nosuid|new privileges|container|PAM|expired|plugin", log):
             words = (
                 f"as root on {login.host}, mend sudo until `sudo -n true` works for {login.user}"

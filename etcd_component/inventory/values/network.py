@@ -180,11 +180,12 @@ def _host_name(name: str) -> str:
 
 
 def user_name(value: Any) -> str:
-    """The name of a user on a machine."""
-    name = short(text(digits_as_text(value)))
-    if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
+    """The name of a user on a machine, which may have a domain before or after it."""
+    name, part = short(text(digits_as_text(value))), r"[A-Za-z0-9_][A-Za-z0-9_.@+-]*"
+    if not re.fullmatch(rf"({part}\\)?{part}\$?", name):
         raise InvalidValue(
-            f"{shown(name)} is not a user name", "write only the name, such as admin"
+            f"{shown(name)} is not a user name",
+            r"write only the name, such as admin, or 'CORP\jdoe' in single quotes",
         )
     return name
 
