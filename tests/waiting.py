@@ -1,7 +1,8 @@
 """Waits for events, so that no test depends on the speed of the machine."""
 
 import time
-from pathlib import Path
+
+from tests.processes import state_and_parent
 
 NEVER = 3600
 """A limit of so many seconds is never reached: pytest's timeout fails the test before."""
@@ -19,7 +20,5 @@ def written_pid(file):
 
 
 def has_ended(pid):
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] in "ZX"
-    except (FileNotFoundError, ProcessLookupError):
-        return True
+    found = state_and_parent(pid)
+    return found is None or found[0] in "ZX"

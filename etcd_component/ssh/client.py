@@ -130,7 +130,7 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
     options = {
         "HostName": login.host,
         "Port": str(login.port),
-        "User": login.user,
+        "User": f'"{login.user}"',
         "HostKeyAlias": alias,
         "UserKnownHostsFile": _quoted(known_hosts),
         "GlobalKnownHostsFile": "/dev/null",
@@ -311,7 +311,8 @@ def other_user(log: str) -> str:
 
 def kill(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process, with the one that it may have started for a bastion."""
-    with contextlib.suppress(ProcessLookupError):  # it ended by itself
+    # It may have ended by itself. Until it is reaped, macOS answers EPERM then.
+    with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
 
 

@@ -3,6 +3,7 @@
 They are looked up with `ssh-keygen`, which understands hashed names, patterns and revoked keys.
 """
 
+import shlex
 import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -140,13 +141,13 @@ def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -
     # A machine in FIPS mode has no Ed25519 key.
     command = f"ssh-keyscan -t ed25519,ecdsa -p {host_config.port} {host_config.host}"
     if host_config.host_key_alias:
-        command += f" | sed 's/^[^ ]*/{host_config.host_key_alias}/'"
+        command += " | sed " + shlex.quote(f"s/^[^ ]*/{host_config.host_key_alias}/")
     if bastion:
         user = bastion.user or DEFAULT_USER
-        command = f"ssh -p {bastion.port} {user}@{bastion.host} {command}"
+        command = f"ssh -p {bastion.port} {shlex.quote(f'{user}@{bastion.host}')} {command}"
     return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (
-        f"run `{command} >> {file}` and compare the fingerprint with the output of"
-        " `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`) on the machine"
+        f"run `{command} >> {shlex.quote(str(file))}` and compare the fingerprint with the output"
+        " of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`) on the machine"
     )
 
 

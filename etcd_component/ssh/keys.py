@@ -144,7 +144,7 @@ def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
     raise LoginError(
         f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
         f" but the command provider uses only that of {AGENT_VARIABLE}",
-        f"`export {AGENT_VARIABLE}={configured}`",
+        f"`export {AGENT_VARIABLE}={shlex.quote(str(configured))}`",
     )
 
 

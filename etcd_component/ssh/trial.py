@@ -1,5 +1,6 @@
 """Finds the one of several keys that a machine accepts, by logging in."""
 
+import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -73,7 +74,7 @@ def _refusal_fix(keys: Sequence[Key]) -> str:
     if key is None:
         return "add a public key to its authorized_keys (`ssh-copy-id`), or set another user"
     default_file = f"{key.name}-cert.pub"
-    fix = f"certificates are only supported through an agent: run `ssh-add {key.name}`"
+    fix = f"certificates are only supported through an agent: run `ssh-add {shlex.quote(key.name)}`"
     if str(key.certificate) == default_file:
         return fix
     return f"{fix} after copying {key.certificate} to {default_file}"

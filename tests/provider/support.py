@@ -245,7 +245,7 @@ class _Process(asyncssh.SSHServerProcess[bytes]):
 
 
 def _kill(child: asyncio.subprocess.Process, number: signal.Signals) -> None:
-    with contextlib.suppress(ProcessLookupError):
+    with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(child.pid, number)
 
 

@@ -39,7 +39,7 @@ async def run(command: str, inputs: Properties, previous: dict[str, str], log: L
         raise failed(message, command, output) from error
 
     def kill(_: object = None) -> None:
-        with contextlib.suppress(ProcessLookupError):
+        with contextlib.suppress(ProcessLookupError, PermissionError):
             os.killpg(process.pid, signal.SIGKILL)
 
     log.ended.add_done_callback(kill)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import stat
 import sys
 from pathlib import Path
@@ -31,7 +32,8 @@ def _create(program: str, path: Path) -> None:
     home, login = path.parent, int(os.environ.get("SUDO_UID") or 0)
     if (mode := home.stat().st_mode) & stat.S_IWOTH:
         # Other programs need a directory such as /tmp as it is.
-        fix = "give the login its own home" if mode & stat.S_ISVTX else f"run `chmod o-w {home}`"
+        chmod = f"run `chmod o-w {shlex.quote(str(home))}`"
+        fix = "give the login its own home" if mode & stat.S_ISVTX else chmod
         sys.exit(
             f"{program}: every user can write to {home}, where {program} is uploaded: {fix}, or"
             f" use another login. {_AGAIN}"

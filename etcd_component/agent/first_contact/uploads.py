@@ -7,6 +7,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -47,7 +48,8 @@ def _home_fault(login: pwd.struct_passwd, private: int, archive: int) -> tuple[s
         if disk.f_flag & os.ST_RDONLY:
             return f"{named} is on a read-only file system", "mount it for writing"
         if disk.f_files and not disk.f_favail:
-            return f"{named} has no free inodes", f"delete files there (`df -i {home}` shows them)"
+            cure = f"delete files there (`df -i {shlex.quote(str(home))}` shows them)"
+            return f"{named} has no free inodes", cure
         free = (disk.f_bavail if login.pw_uid else disk.f_bfree) * disk.f_frsize
         if disk.f_blocks and free < private + archive:
             return f"{named} is full", f"free {((private + archive - free) >> 20) + 1} MiB there"

@@ -93,9 +93,9 @@ def _of_reading(
         if permissions.denies(path, user, os.X_OK):
             yield _denied("use", path, f"chmod a+x {quote(str(path))}")
     if permissions.denies(configuration, user, os.R_OK):
-        yield _denied("read", configuration, f"chmod a+r {configuration}")
+        yield _denied("read", configuration, f"chmod a+r {quote(str(configuration))}")
     if closed := [path for path in keys if permissions.denies(path, user, os.R_OK)]:
-        names = " ".join(map(str, closed))
+        names = " ".join(quote(str(path)) for path in closed)
         yield _denied("read", closed[0], f"chown {_OWNER} {names} && chmod u+r {names}")
 
 

@@ -52,7 +52,8 @@ def hidden_program(subject: Subject) -> Iterator[Finding | Remark]:
         fix = Remedy(
             "replace the link by a copy: {copy}",
             copy=Command(
-                f"rm {etcd} && install {os.path.realpath(etcd)} {etcd}", subject.options.name
+                f"rm {quote(etcd)} && install {quote(os.path.realpath(etcd))} {quote(etcd)}",
+                subject.options.name,
             ),
         )
         if not Path(etcd).is_symlink():
@@ -161,7 +162,8 @@ def system(subject: Subject) -> Iterator[Finding]:
             Action.DECIDE,
             "mount it read-write, unless `dmesg` shows errors of that disk: then repair it first"
             if how
-            else f"if `lsattr -d {path}` shows `i`, run `chattr -i {path}`; else check its mount",
+            else f"if `lsattr -d {quote(str(path))}` shows `i`, run `chattr -i {quote(str(path))}`;"
+            " else check its mount",
         )
         yield Finding(f"{path} is not writable, but {what} there{how}", fix)
 

@@ -6,6 +6,7 @@ import os
 import stat
 import time
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
@@ -91,7 +92,7 @@ def upload(subject: Subject) -> Iterator[Finding]:
     if is_used and here.stat().st_mode & stat.S_IWOTH:
         # Other programs need a directory such as /tmp as it is.
         is_shared = here.stat().st_mode & stat.S_ISVTX
-        fix = "give the login its own home" if is_shared else f"run `chmod o-w {here}`"
+        fix = "give the login its own home" if is_shared else f"run `chmod o-w {quote(str(here))}`"
         yield Finding(
             f"every user can write to {here}, where archives are uploaded",
             by_hand(Action.OTHER, f"{fix}, or use another login"),

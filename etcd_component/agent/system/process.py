@@ -92,7 +92,7 @@ def _signal(child: subprocess.Popen[bytes], number: int) -> bool:
     """Send a signal to the process group. Returns whether it still exists."""
     try:
         os.killpg(child.pid, number)
-    except ProcessLookupError:
+    except (ProcessLookupError, PermissionError):  # macOS answers EPERM for a group of zombies.
         return False
     return True
 

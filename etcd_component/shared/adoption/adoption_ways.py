@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import shlex
+
 from etcd_component.advice.clients import BEFORE_UPGRADE
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import aside
@@ -129,7 +131,7 @@ def gateway() -> Remedy:
 
 def respell_peer_url(member_id: int, url: str) -> Remedy:
     """For a peer URL that differs only in its spelling."""
-    update = Command(f"etcdctl member update {member_id:x} --peer-urls {url}")
+    update = Command(f"etcdctl member update {member_id:x} --peer-urls {shlex.quote(url)}")
     return Remedy("run {update}", update=update)
 
 

@@ -1,5 +1,6 @@
 """Whether all members of a scope of Patroni have moved from an old etcd to a new one. Pure."""
 
+import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
@@ -110,7 +111,7 @@ def _pause(move: Move) -> Iterator[Finding]:
             by_hand(
                 Action.OTHER,
                 "on a node of the new cluster, run `etcd-node etcdctl --user root del --prefix"
-                f" {move.new.prefix}`",
+                f" {shlex.quote(move.new.prefix)}`",
             ),
         )
 

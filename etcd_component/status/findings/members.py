@@ -1,5 +1,6 @@
 """This module finds problems of members in what they and their cluster answer."""
 
+import shlex
 import ssl
 from collections.abc import Iterator
 
@@ -204,7 +205,8 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     if member.peer_url not in entry.peer_urls:
         peer = ",".join(entry.peer_urls)
         message = f"its peer URL in the cluster is {peer} instead of {member.peer_url}"
-        update = Command(f"etcdctl member update {entry.id:x} --peer-urls={member.peer_url}")
+        url = shlex.quote(member.peer_url)
+        update = Command(f"etcdctl member update {entry.id:x} --peer-urls={url}")
         yield Finding(PEER_URL, message, Remedy("run {update}", update=update), row.name)
 
 

@@ -1,5 +1,6 @@
 """This pure module reports a split brain, and lists the steps that keep each of its sides."""
 
+import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Remedy, Step
@@ -113,7 +114,7 @@ def _corrections(kept: Sequence[Row]) -> Iterator[Step]:
     for row in kept:
         entry, url = row.observed.listed, row.declared.peer_url if row.declared else ""
         if entry and url not in entry.peer_urls:
-            yield Command(f"etcdctl member update {entry.id:x} --peer-urls={url}")
+            yield Command(f"etcdctl member update {entry.id:x} --peer-urls={shlex.quote(url)}")
     for row in kept:
         if row.facts and value_in(row.facts.configuration, "force-new-cluster"):
             yield row.next_repair

@@ -1,19 +1,19 @@
 """Keeps signals from other processes: the PID of a fake unit may be in use on this machine."""
 
 import os
-from pathlib import Path
 
 import pytest
+
+from tests.processes import state_and_parent
 
 
 def is_foreign(pid):
     """Whether this number means a process that is neither this one nor a descendant of it."""
     while pid > 0 and pid != os.getpid():
-        try:
-            pid = int(Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[1])
-        except (FileNotFoundError, ProcessLookupError):
+        if (found := state_and_parent(pid)) is None:
             # The group of a child outlives that child.
             return False
+        _, pid = found
     return pid <= 0
 
 

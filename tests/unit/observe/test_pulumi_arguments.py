@@ -46,7 +46,7 @@ def test_command_lines_of_parents_are_read_with_and_without_proc(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     ).stdout
     nearest, *_ = json.loads(output)
-    own = Path("/proc/self/cmdline").read_text().replace("\0", " ")
+    own = subprocess.check_output(["ps", "-ww", "-o", "args=", f"-p{os.getpid()}"], text=True)
     assert " ".join(nearest).split() == own.split()
     monkeypatch.setattr(os, "getppid", lambda: 1)
     assert list(pulumi_arguments._parents()) == []

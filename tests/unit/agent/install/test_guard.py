@@ -17,6 +17,7 @@ from etcd_component.agent.system import host
 from etcd_component.shared.adoption.adoption_record import SWITCHED, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
+from tests.processes import needs_proc
 from tests.unit.agent.command_lines import parsed, refusal
 from tests.unit.agent.installed import member
 
@@ -87,6 +88,7 @@ def test_resumed_uninstall_does_not_call_a_former_copy_the_final_snapshot(node, 
     assert "made from the copy member.before-restore-1-20260101-120000" in capsys.readouterr().out
 
 
+@needs_proc
 @pytest.mark.parametrize("deleted", ["data/member/snap", "data"])
 def test_deleted_database_is_saved_with_its_last_writes(node, monkeypatch, deleted):
     monkeypatch.setattr(host, "PROC", Path("/proc"))

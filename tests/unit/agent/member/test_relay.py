@@ -11,6 +11,7 @@ import yaml
 
 from etcd_component import render
 from etcd_component.agent.member import relay
+from tests.processes import needs_proc
 from tests.unit.agent.fake_cluster import PID
 from tests.unit.recording import cluster
 
@@ -55,6 +56,7 @@ def test_only_the_expected_name_of_peers_changes():
     assert relayed == yaml.safe_load(text)
 
 
+@needs_proc
 @pytest.mark.parametrize("lacks_memfd", [False, True])
 def test_the_next_program_can_read_the_configuration(monkeypatch, lacks_memfd):
     if lacks_memfd:

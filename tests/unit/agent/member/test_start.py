@@ -21,6 +21,7 @@ from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.service import ALONE
+from tests.processes import HAS_PROC
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 from tests.unit.agent.installed import HAS_JOINED, stamp
 
@@ -205,6 +206,8 @@ def test_unit_is_stopped_if_disk_is_read_only(
 @pytest.fixture
 def running(machine: Machine) -> Machine:
     """An up-to-date member; the process of the tests acts as its etcd."""
+    if not HAS_PROC:
+        pytest.skip("the running program is found in /proc")
     machine.configure(HAS_JOINED)
     machine.have_data()
     stamp(machine)

@@ -32,11 +32,12 @@ def operations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
         relative = os.path.relpath(str(path), tmp_path)
         return re.sub(rf"\.([^/]+)\.{os.getpid()}\.new", r"\1", relative)
 
-    monkeypatch.setattr(
-        os,
-        "fsync",
-        lambda number: recorded.append(f"sync {name(Path(f'/proc/self/fd/{number}').readlink())}"),
-    )
+    def sync(number: int) -> None:
+        paths = (Path("/etc").resolve(), *tmp_path.parents, tmp_path, *tmp_path.rglob("*"))
+        opened = next(path for path in paths if os.path.samestat(path.lstat(), os.fstat(number)))
+        recorded.append(f"sync {name(opened)}")
+
+    monkeypatch.setattr(os, "fsync", sync)
     for method in ("rename", "replace"):
         real = getattr(Path, method)
 

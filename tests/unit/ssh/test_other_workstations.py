@@ -1,0 +1,61 @@
+"""Logins of a domain, paths with blanks, and the ways of macOS."""
+
+import os
+import re
+import shlex
+import subprocess
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model.errors import InvalidValue
+from etcd_component.ssh import Login, LoginError, client, failures, host_keys, keys
+from etcd_component.ssh.config import HostConfig
+
+
+def advised(error):
+    return shlex.split(re.search("`(.*?)`", error.value.findings[0][1])[1])
+
+
+@pytest.mark.parametrize("user", [r"CORP\jdoe", r"corp\tom", "jdoe@corp.example", "CORP+jdoe"])
+def test_a_login_of_a_domain_reaches_ssh(user):
+    assert KEYS["sshBastion"](f"{user}@gate:2222").user == user
+    with client.prepared(Login("node", 22, KEYS["sshUser"](user))) as node:
+        printed, _ = node.start("-G", "node", stdout=subprocess.PIPE).communicate()
+    assert f"user {user}" in printed.decode().splitlines()
+
+
+@pytest.mark.parametrize("user", ["CORP\\", r"\jdoe", r"CORP\\jdoe", "CORP\tom", r"a\"b", "-l"])
+def test_a_mangled_login_is_refused(user):
+    with pytest.raises(InvalidValue):
+        KEYS["sshUser"](user)
+
+
+def test_sudoers_lines_escape_the_login():
+    login = Login("node", 22, r"CORP\jdoe", sudo=True)
+    advice = failures.of_sudo(login, "sudo: sorry, you must have a tty to run sudo")
+    assert r"`Defaults:CORP\\jdoe !requiretty` and then the line `CORP\\jdoe ALL=" in advice
+
+
+def test_the_socket_of_an_agent_is_quoted(tmp_path, monkeypatch):
+    socket = tmp_path / "Group Containers"
+    monkeypatch.setattr(keys, "agent_answers", lambda _: True)
+    host = HostConfig("n", "n", 22, None, identity_agent=str(socket))
+    with pytest.raises(LoginError) as error:
+        keys.default_keys(host, None, tmp_path, None)
+    assert advised(error) == ["export", f"SSH_AUTH_SOCK={socket}"]
+
+
+def test_the_scan_quotes_its_file_and_the_login_of_the_bastion():
+    host, bastion = HostConfig("n", "n", 22, None), HostConfig("b", "b", 22, r"CORP\jdoe")
+    with pytest.raises(LoginError) as error:
+        host_keys.select(host, [], Path("/my files/known"), bastion)
+    assert {r"CORP\jdoe@b", "/my files/known"} <= {*advised(error)}
+
+
+def test_an_ssh_that_has_ended_is_reaped_although_it_cannot_be_killed(monkeypatch):
+    monkeypatch.setattr(os, "killpg", Mock(side_effect=PermissionError))
+    client.end(process := subprocess.Popen(["true"]))
+    assert process.returncode == 0
