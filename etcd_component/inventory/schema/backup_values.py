@@ -9,6 +9,7 @@ from urllib.parse import SplitResult
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.values import files, network, quantities, shown
+from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidValue
 
@@ -43,8 +44,9 @@ def switch_or_fields(value: Any) -> Any:
 
 def command(value: Any) -> str:
     """A command line that needs no shell. Errors do not repeat it: it may contain a secret."""
-    if not isinstance(value, str) or not value.strip() or not value.strip().isprintable():
+    if not isinstance(value, str) or not value.strip():
         raise InvalidValue("it is not one line of text", "write the program and its arguments")
+    require_printable(value.strip())
     try:
         words = shlex.split(value)
     except ValueError:

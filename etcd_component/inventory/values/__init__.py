@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from etcd_component.advice.text import either
+from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import trimmed
@@ -268,7 +269,8 @@ def word(value: Any) -> str:
     if not isinstance(value, str):
         raise InvalidValue(f"it is {kind(value)}, not text", fix_for_text(value))
     text_ = trimmed(value)
-    if not text_ or not text_.isprintable() or " " in text_:
+    require_printable(text_)
+    if not text_ or " " in text_:
         raise InvalidValue("it is empty or has spaces", "write it as one word")
     return text_
 

@@ -8,6 +8,7 @@ from bech32 import bech32_decode, bech32_encode, convertbits
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
 from etcd_component.inventory.values import fix_for_text
+from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import AgeKey
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.text import pasted_file
@@ -40,8 +41,7 @@ def read_passphrase(value: Any) -> str:
     if len(passphrase) < MIN_PASSPHRASE or len({*passphrase}) < _MIN_DIFFERENT:
         fix = "`openssl rand -base64 24` prints a strong one"
         raise InvalidValue(f"it has less than {MIN_PASSPHRASE} characters, or few different", fix)
-    if not passphrase.isprintable():
-        raise InvalidValue("it has characters that cannot be printed", "use others")
+    require_printable(passphrase)
     return passphrase
 
 

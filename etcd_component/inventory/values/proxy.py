@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from etcd_component.advice.text import Text
 from etcd_component.inventory.values import fitting, items, network, shown, text
+from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
 
 _LIST: Final = 'write a list without schemes and ports, such as [example.com, "10.0.0.0/8"]'
@@ -28,7 +29,8 @@ def url(value: Any) -> str:
 def login(value: Any) -> str:
     """`user:password`. Errors do not repeat it."""
     line = value.rstrip("\r\n") if isinstance(value, str) else ""
-    if not re.fullmatch(r"[^:]+:.*", line) or not line.isprintable():
+    require_printable(line)
+    if not re.fullmatch(r"[^:]+:.*", line):
         raise InvalidValue("it is not a user with a password", "write user:password")
     return line
 

@@ -16,6 +16,7 @@ from etcd_component.inventory.values import (
     shown,
     text,
 )
+from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.settings import PREPARE
@@ -37,10 +38,7 @@ def password(value: Any) -> str:
         )
     # `pulumi config set < FILE` keeps the byte order mark of a file from Windows.
     value = value.removeprefix("\ufeff") or value
-    if not value.isprintable():
-        raise InvalidValue(
-            "it has a line break or another non-printable character", "use printable characters"
-        )
+    require_printable(value)
     length = len(value.encode())
     if length > MAX_PASSWORD_BYTES:
         fix = f"use at most {MAX_PASSWORD_BYTES} bytes, the limit of bcrypt"

@@ -226,7 +226,7 @@ def role(*permissions: Any) -> dict[str, Any]:
         (user(roles=["zzz"]), f"{USER}.roles", "role zzz does not exist", "add it to etcd_roles"),
         (user(pasword="secret"), f"{USER}.pasword", "unknown field", "did you mean password?"),
         (user(password=""), f"{USER}.password", "it is empty", "to have one generated"),
-        (user(password="a\tb"), f"{USER}.password", "non-printable character", "printable"),
+        (user(password="a\tb"), f"{USER}.password", "it has a tab", "printable"),
         (user(password="é" * 37), f"{USER}.password", "it has 74 bytes", "the limit of bcrypt"),
         (
             user(password="a", password_generation=2),
