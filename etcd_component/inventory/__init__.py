@@ -25,7 +25,7 @@ from etcd_component.inventory.checks import (
     misread_values,
     no_effect,
 )
-from etcd_component.inventory.reading import vars_folders
+from etcd_component.inventory.reading import playbook_folders, vars_folders
 from etcd_component.inventory.reading.groups import Group, read_groups
 from etcd_component.inventory.reading.inventory_file import read_file
 from etcd_component.inventory.reading.limits import Budget
@@ -164,7 +164,9 @@ def _parse(settings: StackSettings, diagnostics: Diagnostics) -> list[Group]:
         tree = read_file(file, budget)
         folders = None
         if settings.vars_folders:
-            folders = vars_folders.VarsFolders(file.parent, budget, diagnostics)
+            folders = vars_folders.VarsFolders(
+                file.parent, budget, diagnostics, playbook_folders.around(file)
+            )
         return read_groups(tree, str(file), diagnostics, folders)
     except InvalidInventory as invalid:
         diagnostics.errors.extend(invalid.errors)

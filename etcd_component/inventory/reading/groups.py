@@ -16,6 +16,7 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, as_list, shown
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
+from etcd_component.model.words import some_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,13 +67,31 @@ def read_groups(
 
 def _how_to_begin(graph: Graph) -> str:
     # Autobase and Kubespray have such groups, without numbers.
-    for name in ("etcd", "etcd_cluster"):
-        if name in graph.nodes and (host := next(iter(graph.nodes[name].hosts), None)):
-            return f"number the hosts of the group {name}, such as `{host}: {{etcd_seq: 1}}`"
+    named = (name for name in graph.nodes if "etcd" in name.lower())
+    for name in sorted(named, key=lambda name: (name not in {"etcd", "etcd_cluster"}, name)):
+        top = graph.nodes[name]
+        if not (groups := [top] if top.hosts else _with_hosts_below(top, graph)):
+            continue
+        example = f"such as `{next(iter(groups[0].hosts))}: {{etcd_seq: 1}}`"
+        if groups[1:]:
+            # Numbered where they are, the hosts of each group would be a cluster of their own.
+            names = some_of(sorted(each.name for each in groups))
+            return f"list the hosts of {names} directly in {name} too, with numbers, {example}"
+        return f"number the hosts of the group {groups[0].name}, {example}"
+    if host := next(iter(graph.listing), None):
+        return f"list the members in a group etcd, with numbers, such as `{host}: {{etcd_seq: 1}}`"
     return (
         "add a cluster, such as `etcd: {hosts: {10.10.10.10: {etcd_seq: 1}},"
         " vars: {etcd_cluster: etcd}}`"
     )
+
+
+def _with_hosts_below(top: GraphNode, graph: Graph) -> list[GraphNode]:
+    below = {top}
+    for node in graph.nodes.values():
+        if not below.isdisjoint(node.parents):
+            below.add(node)
+    return [node for node in graph.nodes.values() if node in below and node.hosts]
 
 
 class _Clusters:

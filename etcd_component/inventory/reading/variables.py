@@ -22,6 +22,7 @@ from etcd_component.inventory.schema.parameters import (
 from etcd_component.inventory.values import Located, Uncut
 from etcd_component.model import Kind, deprecated
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
+from etcd_component.model.words import join_words
 
 Vars = Mapping[str, Located]
 """Variables by name, with their locations."""
@@ -66,12 +67,14 @@ class VariableReader:
         # A large inventory repeats a few hundred names on thousands of lines. They must not outlive
         # the load: `ansible_password:secret` is a name too.
         self._check_name = functools.cache(parameters.check_name)
+        self._suggestion_for = functools.cache(parameters.suggestion_for)
         self._is_tolerated = functools.cache(parameters.resembles_only_a_later_name)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
         """The variables of this program, by their current names. Locations begin with `prefix`."""
         diagnostics = self._diagnostics
         vars_: dict[str, Located] = {}
+        of_others: list[str] = []
         for before, (key, written) in zip([None, *body], body.items(), strict=False):
             location = prefix + shown_key(key, written, _SETTINGS)
             name = ANSIBLE_ALIASES.get(str(key), str(key))
@@ -90,8 +93,8 @@ class VariableReader:
                     f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
                     " Otherwise move or delete that key"
                 )
-            elif parameters.is_for_another_role(name, body):
-                diagnostics.warn(f"{location} is ignored: it is a variable of another role")
+            elif self._is_of_another_role(name, body):
+                of_others.append(location.removeprefix(prefix))
             elif invalid := self._check_name(name):
                 if self._is_strict and not self._is_tolerated(name):
                     diagnostics.errors.append(invalid.at(location))
@@ -103,7 +106,24 @@ class VariableReader:
                     diagnostics.warn(f"{location} is ignored: {reason}")
                 elif name in former_variables.NAMES:
                     vars_[name] = Located(value, location)
+        _report_other_roles(prefix, of_others, diagnostics)
         return vars_
+
+    def _is_of_another_role(self, name: str, body: Mapping[Any, Any]) -> bool:
+        """In a file that playbooks share, that includes names that resemble no parameter."""
+        if parameters.is_for_another_role(name, body):
+            return True
+        return bool(
+            not self._is_strict and self._check_name(name) and not self._suggestion_for(name)
+        )
+
+
+def _report_other_roles(prefix: str, names: Sequence[str], diagnostics: Diagnostics) -> None:
+    if names[1:]:
+        listed = join_words(names)
+        diagnostics.warn(f"{prefix}{listed} are ignored: they count as variables of another role")
+    elif names:
+        diagnostics.warn(f"{prefix}{names[0]} is ignored: it counts as a variable of another role")
 
 
 def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:

@@ -8,7 +8,8 @@ counts against no limit; nor does one of another host or group, unless it has a 
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -36,8 +37,18 @@ _KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
 class VarsFolders:
     """The files of variables of one inventory."""
 
-    def __init__(self, directory: Path, budget: Budget, diagnostics: Diagnostics) -> None:
-        """List the files below `directory`. Raises InvalidInventory past a limit."""
+    def __init__(
+        self,
+        directory: Path,
+        budget: Budget,
+        diagnostics: Diagnostics,
+        others: Collection[Path] = (),
+    ) -> None:
+        """List the files below `directory`. Raises InvalidInventory past a limit.
+
+        Ansible may read the folders in `others` too, which only get a warning here.
+        """
+        self._others = others
         self._directory, self._budget, self._diagnostics = directory, budget, diagnostics
         self._variables = variables.VariableReader(diagnostics, is_strict=False)
         self._count = self._bytes = 0
@@ -94,17 +105,19 @@ class VarsFolders:
         problem = f"{GROUPS} and {HOSTS} exceed the limit of {limit}"
         return yaml_files.invalid(self._directory, problem, limits.SPLIT)
 
+    def files_of(self, folder: str, name: str) -> list[str]:
+        """Return the files that Ansible reads for a group or host, in its order."""
+        keys = ((folder, name + extension) for extension in _EXTENSIONS)
+        files = next((self._entries[key] for key in keys if key in self._entries), ())
+        return [path for path, is_read in files if is_read]
+
     def vars_of(self, folder: str, name: str, *, only_etcd: bool) -> dict[str, Located]:
         """The variables of a group or host. Raises InvalidInventory past a limit.
 
         With `only_etcd`, files that name no parameter of etcd are left for a later call.
         """
-        keys = ((folder, name + extension) for extension in _EXTENSIONS)
-        files = next((self._entries[key] for key in keys if key in self._entries), ())
         vars_: dict[str, Located] = {}
-        for path, is_read in files:
-            if not is_read:
-                continue
+        for path in self.files_of(folder, name):
             self._read.add(path)
             unread = self._unread.setdefault((folder, name), [])
             if path not in self._parsed_files:
@@ -189,6 +202,10 @@ class VarsFolders:
         for key in used & self._unread.keys():
             for message in self._unread[key]:
                 self._diagnostics.warn(message)
+        # `warn_of_others` has named the folders of the project's directory.
+        for directory in sorted({*self._others} - {Path.cwd()}):
+            with suppress(InvalidInventory):
+                self._report_other(directory, used)
         similar = {(folder, name.lower()) for folder, name in used}
         for (folder, name), files in self._entries.items():
             parts = name.lower().split(".")
@@ -203,6 +220,19 @@ class VarsFolders:
                         " of NAME, NAME.yml, NAME.yaml and NAME.json, and in a directory the files"
                         " with these extensions"
                     )
+
+    def _report_other(self, directory: Path, used: set[tuple[str, str]]) -> None:
+        other = VarsFolders(directory, Budget(), Diagnostics())
+        for folder in (GROUPS, HOSTS):
+            paths = (path for key in used if key[0] == folder for path in other.files_of(*key))
+            if unread := {*map(os.path.realpath, paths)}:
+                unread -= {*map(os.path.realpath, self._read)}
+            if names := sorted({name for path in unread for name in _names_in(path)}):
+                self._diagnostics.warn(
+                    f"{directory / folder} is not read, so it does not set {', '.join(names)}:"
+                    f" {folder} applies only beside the file of etcd:inventoryFile. Move or link"
+                    f" its files into {self._directory / folder}, where Ansible reads them too"
+                )
 
 
 def _may_matter(content: str) -> bool:

@@ -172,6 +172,12 @@ def _has_our_prefix(name: str) -> bool:
     return name.lower().replace("-", "_").startswith("etcd_")
 
 
+def suggestion_for(name: str) -> str | None:
+    """Return the parameter that an unknown name may stand for."""
+    typos_only = not _has_our_prefix(name)
+    return _IN_OTHER_ROLES.get(name) or closest(name, PARAMETERS, typos_only=typos_only)
+
+
 def check_name(name: str) -> InvalidValue | None:
     """The error for an unknown `etcd_*` variable, or one that looks like a misspelt parameter.
 
@@ -180,12 +186,11 @@ def check_name(name: str) -> InvalidValue | None:
     is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
     if is_known or name in _OTHER_ANSIBLE_VARIABLES:
         return None
-    is_ours = _has_our_prefix(name)
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None
-    if suggestion := _IN_OTHER_ROLES.get(name) or closest(name, PARAMETERS, typos_only=not is_ours):
+    if suggestion := suggestion_for(name):
         return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
-    if is_ours:
+    if _has_our_prefix(name):
         return InvalidValue(
             "unknown parameter",
             Text(

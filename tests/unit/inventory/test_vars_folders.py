@@ -162,3 +162,72 @@ def test_folders_beside_an_inventory_in_the_stack_get_a_warning(tmp_path, monkey
     plan = inventory.load({"inventory": inventory.read_file(file)}.get, {}, offline=True)
     assert "group_vars applies only beside the file" in plan.warnings[0]
     assert load(file).warnings == ()
+
+
+@pytest.mark.parametrize(
+    ("inventory_file", "variables", "more"),
+    [
+        ("inventory/hosts.yml", "group_vars/etcd.yml", {}),
+        ("inventories/eu/prod/hosts.yml", "group_vars/all/main.yml", {}),
+        ("inventory/hosts.yml", "host_vars/10.10.10.10", {}),
+        ("hosts.yml", "playbooks/group_vars/all", {}),
+        ("inv/hosts.yml", "a/b/group_vars/all", {"ansible.cfg": "[defaults]\nplaybook_dir = a/b"}),
+        ("inv/hosts.yml", "deploy/group_vars/all", {"deploy/site.yml": "- hosts: a", ".git": ""}),
+    ],
+)
+def test_variables_beside_a_playbook_get_a_warning_whose_advice_works(
+    tmp_path, inventory_file, variables, more
+):
+    write(tmp_path, {inventory_file: ONE, variables: GUARD, **more})
+    file = tmp_path / inventory_file
+    folder = next(each for each in (tmp_path / variables).parents if each.name.endswith("_vars"))
+    (warning,) = load(file).warnings
+    assert warning.startswith(f"{folder} is not read, so it does not set etcd_safeguard")
+    (file.parent / folder.name).symlink_to(folder)
+    linked = load(file)
+    assert (linked.clusters[0].settings.safeguard, linked.warnings) == (True, ())
+
+
+def test_variables_beside_the_target_of_a_linked_inventory_get_a_warning(tmp_path):
+    write(tmp_path, {"ops/hosts.yml": ONE, "ops/group_vars/etcd": GUARD})
+    (tmp_path / FILE).symlink_to("ops/hosts.yml")
+    (warning,) = load(tmp_path / FILE).warnings
+    assert "ops/group_vars is not read" in warning
+
+
+def test_variables_of_other_inventories_groups_and_repositories_get_no_warning(tmp_path):
+    files = {"git/.git": "", "git/prod/hosts.yml": ONE, "git/test/hosts.yml": ONE}
+    files |= {"git/test/group_vars/etcd": GUARD, "group_vars/etcd": GUARD}
+    files |= {"git/group_vars/web": "ansible_user: www", "git/group_vars/all": "ntp: on"}
+    write(tmp_path, files)
+    assert load(tmp_path / "git/prod/hosts.yml").warnings == ()
+
+
+@pytest.mark.parametrize("path", ["group_vars/etcd.yml", "host_vars/10.10.10.10"])
+def test_variables_of_another_role_share_a_warning_that_hides_no_typo(loaded, path):
+    text = "etcd_greeting: a\netcd_ionice: b\netcd_safegaurd: true\netcd_tarball_owner: c"
+    others, typo = loaded({path: text})[1]
+    assert others == (
+        f"{path}: etcd_greeting, etcd_ionice and etcd_tarball_owner are ignored: they count as"
+        " variables of another role"
+    )
+    assert typo.endswith("did you mean etcd_safeguard?")
+
+
+@pytest.mark.parametrize(
+    ("text", "advice", "followed"),
+    [
+        ("etcd: {children: {a: {children: {dcs: {hosts: {h: %s}}}}}}", "of the group dcs", None),
+        ("etcd_nodes: {hosts: {h: %s}}", "of the group etcd_nodes", None),
+        (
+            "etcd: {children: {a: {hosts: {h: }}, b: {hosts: {i: }}}, %s}",
+            "hosts of a and b directly in etcd",
+            "hosts: {h: {etcd_seq: 1}, i: {etcd_seq: 2}}",
+        ),
+        ("db: {hosts: {h: }}\n%s", "group etcd, .* `h:", "etcd: {hosts: {h: {etcd_seq: 1}}}"),
+    ],
+)
+def test_hosts_without_numbers_get_advice_that_makes_one_cluster(loaded, text, advice, followed):
+    with pytest.raises(InvalidInventory, match=advice):
+        loaded({}, text % "")
+    assert loaded({}, text % (followed or "{etcd_seq: 1}"))[0].name == "etcd"

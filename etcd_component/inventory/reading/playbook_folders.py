@@ -1,0 +1,54 @@
+"""The directories from which Ansible may read further `group_vars` and `host_vars`.
+
+Ansible also reads those beside the playbook. An inventory does not name its playbook, so these
+directories are guesses, which are good for a warning but not for a value.
+"""
+
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from etcd_component.inventory.reading import yaml_files
+from etcd_component.model.errors import InvalidInventory
+
+_USUAL: Final = ("ansible", "playbooks", "playbook", "plays")
+_PLAYBOOK_DIR: Final = re.compile(r"^playbook_dir *[=:] *([^;\r\n\0]+)", re.MULTILINE)
+_PLAY: Final = re.compile(r"^- +(?:name|hosts|[\w.]*import_playbook):", re.MULTILINE)
+
+
+def around(inventory: Path) -> set[Path]:
+    """Return the resolved candidates, from the inventory's directory up to its repository's."""
+    own = _resolved(inventory.parent)
+    found: set[Path] = set()
+    for start in {own, _resolved(inventory).parent}:
+        for directory in (start, *start.parents):
+            is_root = os.path.exists(directory / ".git")  # noqa: PTH110 - Path may raise
+            found |= {directory, *(directory / name for name in _USUAL)}
+            settings = _text(directory / "ansible.cfg")
+            found |= {directory / each.strip() for each in _PLAYBOOK_DIR.findall(settings)}
+            if is_root or settings:
+                found.update(_with_playbooks(directory))
+            if is_root:
+                break
+    return {*map(_resolved, found)} - {own}
+
+
+def _with_playbooks(top: Path) -> Iterator[Path]:
+    """Yield the subdirectories with variables and a playbook. Others belong to inventories."""
+    for directory in {each.parent for each in top.glob("*/*_vars")}:
+        if any(_PLAY.search(_text(each)) for each in directory.glob("*.y*ml")):
+            yield directory
+
+
+def _resolved(path: Path) -> Path:
+    """Resolve links. `Path.resolve` raises for a loop before Python 3.13."""
+    return Path(os.path.realpath(path))
+
+
+def _text(file: Path) -> str:
+    try:
+        return yaml_files.read_text(file, errors="replace") if file.is_file() else ""
+    except (InvalidInventory, OSError):
+        return ""
