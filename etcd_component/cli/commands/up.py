@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from etcd_component.cli import virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
@@ -43,6 +44,7 @@ def _record(stack: str) -> StackRecord | None:
 
 
 def _prepare(stack: str) -> None:
+    virtualenv.require_working(stack)
     recover(stack)
     try:
         size = length(backend.configuration(stack))

@@ -13,7 +13,7 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.cli import terminal
+from etcd_component.cli import terminal, virtualenv
 from etcd_component.cli.commands import preflight
 from etcd_component.cli.commands.init import archive, environment, state, trust
 from etcd_component.cli.commands.init.files import Blueprint
@@ -49,8 +49,7 @@ def run(
     if files_only and has_answers:
         raise ReportedError("--files-only takes no --backend, --passphrase-file or --host-key")
     if files_only or not (has_answers or dialog.has_person()):
-        blueprint.write()
-        _show_manual_steps(blueprint)
+        _without_questions(blueprint, may_install=not files_only)
         return 0
     answers = _Answers(
         place if not place or "://" in place else str(_absolute(place)),
@@ -73,6 +72,22 @@ def run(
         terminal.say("", _way_on(blueprint, answers))
         return 1
     return 0
+
+
+def _without_questions(blueprint: Blueprint, *, may_install: bool) -> None:
+    """Write a new project, or repair the Python environment of one that is written."""
+    folder = blueprint.folder / environment.FOLDER
+    if may_install and blueprint.is_written and virtualenv.is_broken(folder):
+        blueprint.require_same()
+        try:
+            with contextlib.chdir(blueprint.folder):
+                environment.install()
+        except OSError as error:
+            raise ReportedError(f"cannot repair {folder}: {error}") from None
+        terminal.show(f"Repaired {folder}.")
+    else:
+        blueprint.write()
+        _show_manual_steps(blueprint)
 
 
 def _absolute(path: str | Path) -> Path:
@@ -246,7 +261,8 @@ def _show_manual_steps(blueprint: Blueprint) -> None:
         f"Typed on a terminal, `{again}` in the project does the rest. To do it yourself,"
         " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
         *_enter(blueprint),
-        "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
+        f"{shlex.quote(virtualenv.BASE_PYTHON)} -m venv venv"
+        " && . venv/bin/activate && pip install -r requirements.txt",
         *login,
         f"pulumi stack init {blueprint.stack}",
         "etcd-cluster up",

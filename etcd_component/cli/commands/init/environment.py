@@ -1,14 +1,15 @@
 """The project's Python environment, in which Pulumi runs the program."""
 
+import re
 import shlex
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-from etcd_component.cli import installation, terminal
+from etcd_component.cli import installation, terminal, virtualenv
 from etcd_component.model.errors import ReportedError
 
+FOLDER = Path("venv")
 _PYTHON = "venv/bin/python"
 _REQUIREMENTS = Path("requirements.txt")
 _INSTALLED = Path("venv/installed-requirements.txt")
@@ -16,22 +17,35 @@ _INSTALLED = Path("venv/installed-requirements.txt")
 
 
 def install() -> None:
-    """Install the requirements into `venv`, unless that is done. Raises ReportedError."""
+    """Install the requirements into `venv`, unless its Python has them. Raises ReportedError."""
     wanted = _REQUIREMENTS.read_bytes()
-    if Path(_PYTHON).exists() and _INSTALLED.exists() and _INSTALLED.read_bytes() == wanted:
+    is_current = _INSTALLED.exists() and _INSTALLED.read_bytes() == wanted
+    if is_current and virtualenv.has(FOLDER, "pulumi", "etcd_component"):
         return
     terminal.show(f"Installing {_REQUIREMENTS} into venv ...")
+    _INSTALLED.unlink(missing_ok=True)
     # uv and pip do not share their settings. The one that installed this copy reaches an index.
-    if installation.installer() == "uv" and shutil.which("uv"):
-        if not Path(_PYTHON).exists():
-            _run("uv", "venv", "--allow-existing", "--python", sys.executable, "venv")
+    uses_uv = bool(installation.installer() == "uv" and shutil.which("uv"))
+    if not virtualenv.has(FOLDER, "pip"):
+        _create(uses_uv=uses_uv)
+    if uses_uv:
         # Pulumi asks pip which plugins the program needs.
         _run("uv", "pip", "install", "--python", _PYTHON, "pip", "-r", str(_REQUIREMENTS))
     else:
-        if not Path("venv/bin/pip").exists():
-            _run(sys.executable, "-m", "venv", "venv")
         _run(_PYTHON, "-m", "pip", "install", "--quiet", "-r", str(_REQUIREMENTS))
     _INSTALLED.write_bytes(wanted)
+
+
+def _create(*, uses_uv: bool) -> None:
+    """Give `venv` the Python of this command. No package is deleted."""
+    # The module venv would keep the links to the former Python.
+    for link in FOLDER.glob("bin/python*"):
+        if re.fullmatch(r"python[\d.]*", link.name):
+            link.unlink()
+    if uses_uv:
+        _run("uv", "venv", "--allow-existing", "--python", virtualenv.BASE_PYTHON, "venv")
+    else:
+        _run(virtualenv.BASE_PYTHON, "-m", "venv", "venv")
 
 
 def _run(*words: str) -> None:

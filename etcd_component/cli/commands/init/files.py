@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import yaml
 
-from etcd_component.cli import installation, terminal
+from etcd_component.cli import installation, project, terminal
 from etcd_component.cli.stack import inventory_of
 from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
@@ -82,8 +82,7 @@ class Blueprint:
     @property
     def is_written(self) -> bool:
         """Whether the folder has a project that `init` wrote."""
-        is_required = installation.NAME in self._read("requirements.txt")
-        return is_required and "virtualenv: venv" in self._read("Pulumi.yaml")
+        return project.is_from_init(self.folder)
 
     @property
     def is_typed(self) -> bool:

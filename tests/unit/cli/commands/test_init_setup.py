@@ -10,7 +10,7 @@ from unittest import mock
 import pytest
 import yaml
 
-from etcd_component.cli import installation
+from etcd_component.cli import installation, virtualenv
 from etcd_component.cli.commands import preflight
 from etcd_component.cli.commands.init import environment
 from etcd_component.cli.main import main
@@ -312,6 +312,7 @@ def test_an_installation_is_repeated_until_it_succeeds_and_after_an_edit(tmp_pat
     for name in ("venv/bin/python", "venv/bin/pip", "requirements.txt"):
         Path(name).touch()
     results = [subprocess.CompletedProcess([], status, "", "no index") for status in (1, 0, 0)]
+    monkeypatch.setattr(virtualenv, "has", lambda *_: True)
     monkeypatch.setattr(installation, "installer", lambda: "pip")
     monkeypatch.setattr(subprocess, "run", lambda *_, **__: results.pop(0))
     with pytest.raises(ReportedError, match="no index"):

@@ -1,0 +1,51 @@
+"""Whether a project's Python environment still works. It breaks when its Python is replaced."""
+
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from typing import Final
+
+from etcd_component.cli import project
+from etcd_component.model.errors import ReportedError
+
+BASE_PYTHON: Final[str] = getattr(sys, "_base_executable", sys.executable)
+"""It runs this command, so it is new enough, which the `python3` on PATH may not be."""
+_PROBE: Final = (
+    "import sys; from importlib.util import find_spec;"
+    " sys.exit(sys.version_info < (3, 11) or not all(map(find_spec, sys.argv[1:])))"
+)
+
+
+def has(folder: Path, *packages: str) -> bool:
+    """Tell whether the environment's Python starts, is new enough, and finds these packages."""
+    words = [str(folder.absolute() / "bin/python"), "-c", _PROBE, *packages]
+    try:
+        return not subprocess.run(words, cwd=folder, capture_output=True, check=False).returncode
+    except OSError:
+        return False
+
+
+def is_broken(folder: Path) -> bool:
+    """Tell whether the environment exists but cannot run a program. Pulumi makes a missing one."""
+    return (folder / "pyvenv.cfg").exists() and not has(folder, "pulumi")
+
+
+def require_working(stack: str) -> None:
+    """Raise ReportedError if Pulumi would end in a traceback before the program begins."""
+    match project.file(), project.settings().get("runtime"):
+        case Path(parent=root), {"options": {"virtualenv": str(name), **options}}:
+            # The other toolchains manage their environments themselves.
+            if options.get("toolchain", "pip") == "pip" and is_broken(root / name):
+                raise ReportedError(
+                    f"{root / name} has no working Python with the project's packages, as after an"
+                    f" upgrade of this machine's Python. Fix: run `{_repair(root, name, stack)}`"
+                )
+
+
+def _repair(root: Path, name: str, stack: str) -> str:
+    if project.is_from_init(root):
+        return shlex.join(["etcd-cluster", "init", str(root), "--stack", stack])
+    create = [BASE_PYTHON, "-m", "venv", "--clear", str(root / name)]
+    install = [str(root / name / "bin/pip"), "install", "-r", str(root / "requirements.txt")]
+    return f"{shlex.join(create)} && {shlex.join(install)}"
