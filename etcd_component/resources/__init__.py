@@ -2,3 +2,11 @@
 
 Released programs import `sdk`, and released plugins import `provider`, so those two cannot move.
 """
+
+from etcd_component.model import workstation
+
+# Every program comes through here, before the imports that fail on Windows.
+if _refusal := workstation.refusal():
+    from etcd_component.resources.messages import display
+
+    raise display.run_error(_refusal)
