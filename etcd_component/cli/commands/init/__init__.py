@@ -15,7 +15,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.cli import terminal, virtualenv
 from etcd_component.cli.commands import preflight
-from etcd_component.cli.commands.init import archive, environment, state, trust
+from etcd_component.cli.commands.init import archive, environment, state, stored_keys, trust
 from etcd_component.cli.commands.init.files import Blueprint
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.cli.stack import AGENT, Stack, checked
@@ -160,6 +160,7 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
         # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
         if inside.lacks_nodes:
+            stored_keys.warn_unchecked(inside)
             again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
             dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
             return
@@ -198,14 +199,16 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
     if blueprint.is_typed:
         if not blueprint.nodes:
             dialog.explain("No machine was checked: for a typed program, name them with --node.")
+            stored_keys.warn_unchecked(blueprint)
             return False
         flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
     stack = Stack(blueprint.stack, **flags)
     trust.establish(*stack.declared_logins(), fingerprints)
+    clusters = stack.clusters("name its machines with --node")
+    stored_keys.warn(blueprint, (one.node.login for each in clusters for one in each.instances))
     dialog.explain("Checking the machines ...")
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")
-    clusters = stack.clusters("name its machines with --node")
     if blueprint.is_typed:
         cluster = archive.as_in_program(clusters[0], Path(blueprint.file_of_nodes))
         if cluster is None:
@@ -248,6 +251,7 @@ def _missing_nodes(blueprint: Blueprint) -> str:
 
 
 def _show_manual_steps(blueprint: Blueprint) -> None:
+    stored_keys.warn_unchecked(blueprint)
     if blueprint.lacks_nodes:
         dialog.explain(_missing_nodes(blueprint))
     login = [

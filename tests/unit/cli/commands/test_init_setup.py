@@ -18,7 +18,7 @@ from etcd_component.cli.prompts import dialog
 from etcd_component.cli.stack import Stack
 from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import LoginSettings, key_format, probe
+from etcd_component.ssh import Login, LoginSettings, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from tests.unit.recording import cluster
@@ -390,3 +390,25 @@ def test_the_organization_of_the_shell_is_kept(desk, capsys):
 def test_the_manual_steps_for_an_organization_use_pulumi_cloud(desk, capsys):
     assert desk.init(flags="--files-only --stack acme/prod") == 0
     assert "  pulumi login\n  pulumi stack init acme/prod\n" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("holder", ["agent", "node", "bastion"])
+def test_a_key_that_goes_into_the_state_is_named(desk, capsys, monkeypatch, holder):
+    desk.knows("")
+    file = desk.home / ".ssh/id_ed25519"
+    subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", file], check=True)
+    key = {holder: file.read_text()}
+    bastion = Login("b.invalid", 22, "me", private_key=key.get("bastion"))
+    instance = mock.Mock()
+    instance.node.login = Login("a.invalid", 22, "me", private_key=key.get("node"), bastion=bastion)
+    monkeypatch.setattr(Stack, "clusters", lambda *_: [mock.Mock(instances=[instance])])
+    desk.preflight.return_value = 1
+    desk.init(*UNTIL_KEYS, "y", "y")
+    said = " ".join(capsys.readouterr().out.split())
+    assert ("SSH key" in said) == (f"({file}) into the state" in said) == (holder != "agent")
+    assert file.read_text().split("\n")[2] not in said
+
+
+def test_the_manual_steps_warn_of_the_key_too(desk, capsys):
+    assert desk.init(flags="--files-only") == 0
+    assert "without an SSH agent, an update copies your private" in capsys.readouterr().out
