@@ -95,3 +95,17 @@ def test_a_wrong_passphrase_is_noticed_in_a_stack_without_secrets(project, monke
         with pytest.raises(backend.PulumiError, match="incorrect passphrase"):
             backend.check_passphrase("three", file)
     assert file.read_text() == before
+
+
+@pytest.mark.parametrize("line", ["up three", "up three -- --json", "destroy three"])
+def test_without_a_terminal_only_a_flag_of_the_command_is_advised(project, line):
+    done = subprocess.run(
+        [sys.executable, "-m", "etcd_component", *line.split()],
+        cwd=project.directory,
+        env=project.backend.environment | {"PYTHONPATH": str(ROOT)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode
+    assert [word for word in done.stderr.split() if word.startswith("--")] == ["--yes"]

@@ -22,9 +22,9 @@ class Ending:
     was_interrupted: bool = False
 
 
-def in_terminal(words: Sequence[str]) -> Ending:
+def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> Ending:
     """Run `pulumi` with its own display and questions. Raises ReportedError."""
-    return _wait(_start(words, None), ())
+    return _run(words, None, read_error)
 
 
 def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) -> Ending:
@@ -39,15 +39,24 @@ def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) ->
         "PULUMI_SKIP_CONFIRMATIONS": "false",
         summary_mark.VARIABLE: summary_mark.ALL_MARKS,
     }
-    with _start(words, subprocess.PIPE, **variables) as process:
-        pairs = (process.stdout, read_event), (process.stderr, read_error)
-        readers = [threading.Thread(target=_read, args=pair) for pair in pairs]
+    return _run(words, read_event, read_error, **variables)
+
+
+def _run(
+    words: Sequence[str], read_output: Reader | None, read_error: Reader | None, **variables: str
+) -> Ending:
+    output, errors = (subprocess.PIPE if each else None for each in (read_output, read_error))
+    with _start(words, output, errors, **variables) as process:
+        pairs = (process.stdout, read_output), (process.stderr, read_error)
+        readers = [threading.Thread(target=_read, args=pair) for pair in pairs if pair[1]]
         for reader in readers:
             reader.start()
         return _wait(process, readers)
 
 
-def _start(words: Sequence[str], output: int | None, **variables: str) -> subprocess.Popen[str]:
+def _start(
+    words: Sequence[str], output: int | None, errors: int | None, **variables: str
+) -> subprocess.Popen[str]:
     # Otherwise Pulumi's Python connects to its own engine through an HTTP proxy.
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
     variables["no_proxy"] = direct if direct == "*" else f"{direct},127.0.0.1"
@@ -56,7 +65,7 @@ def _start(words: Sequence[str], output: int | None, **variables: str) -> subpro
             ["pulumi", *words],
             env=os.environ | variables,
             stdout=output,
-            stderr=output,
+            stderr=errors,
             encoding="utf-8",
             errors="replace",
         )

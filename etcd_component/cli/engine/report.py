@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from etcd_component.cli import terminal
-from etcd_component.cli.engine import changes
+from etcd_component.cli.engine import changes, flag_advice
 from etcd_component.cli.engine.changes import Change
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.progress import Progress
@@ -62,7 +62,7 @@ class Report:
         else:
             self._has_complained |= line.startswith("error: ")
             advice = backend.missing_access(line)
-            terminal.say(f"error: {advice}" if advice else line)
+            terminal.say(f"error: {advice}" if advice else flag_advice.reworded(line))
 
     def read_event(self, line: str) -> None:
         """Take a line of Pulumi's standard output."""
@@ -232,7 +232,7 @@ class Report:
             yield f"Removed from the stack: {join_words(self._removed)}."
         yield from self._messages.closing(has_succeeded=not status)
         causes = [error for error in self._errors if not _CONSEQUENCE.fullmatch(error)]
-        yield from dict.fromkeys(causes or self._errors)
+        yield from map(flag_advice.reworded, dict.fromkeys(causes or self._errors))
         yield from self._lost_machines.values()
         if status and not (self._errors or self._has_complained):
             yield f"error: pulumi has ended with status {status}"

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from etcd_component.cli import progress, terminal
-from etcd_component.cli.engine import process
+from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import Report
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
@@ -51,7 +51,11 @@ def pulumi(command: str, stack: str, *options: str, question: str = "", **flags:
             return _reported(command, stack, options, question, **flags)
     flags["diff"] = flags.get("diff") or command == "preview"
     chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
-    return process.in_terminal([command, "--stack", stack, *chosen, *options]).status
+    words = [command, "--stack", stack, *chosen, *options]
+    if command == "preview" or _is_interactive() or {"--yes", "-y", "--skip-preview"} & {*words}:
+        return process.in_terminal(words).status
+    # Pulumi is likely to refuse this, and to advise its own flags.
+    return process.in_terminal(words, lambda line: terminal.say(flag_advice.reworded(line))).status
 
 
 def _is_interactive() -> bool:

@@ -186,6 +186,7 @@ def test_a_refusal_ends_with_its_own_sentence(printed):
         (said("cut off", urn=f"{STEP}a", ephemeral=True), "a: cut off"),
         ({"stdoutEvent": {"message": "^C received"}}, "^C received"),
         ({"policyEvent": {"policyName": "tags", "message": "none"}}, "policy tags: none"),
+        (said("or pass --target-dependents to proceed.", "error"), "after the --"),
         ("not an event", "not an event"),
         ({"cancelEvent": {}}, "pulumi has ended with status 9"),
     ],
