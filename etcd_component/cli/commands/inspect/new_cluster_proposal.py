@@ -83,6 +83,7 @@ def propose(
             "etcd_version": releases.recommended(),
             "etcd_safeguard": True,
             "etcd_defrag": True,
+            "etcd_backup": True,
         }
         if clients := _clients(scopes):
             vars_["etcd_clients"] = clients

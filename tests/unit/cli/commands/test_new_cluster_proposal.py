@@ -43,6 +43,11 @@ def test_name_ports_and_data_are_free_on_all_machines():
     assert group["hosts"]["10.0.0.2"] == {"etcd_seq": 2, "ansible_host": "db"}
 
 
+def test_it_has_the_protections_that_init_writes():
+    (group,) = printed([machine(store({}))])[0].values()
+    assert all(group["vars"][f"etcd_{each}"] for each in ("backup", "defrag", "safeguard"))
+
+
 def test_each_scope_gets_a_client_with_a_valid_name():
     values = {}
     for prefix in (MAIN, "/pg/pg-main/", "/c/citus/0/", "/c/citus/1/", "/a/Ü b/", "/a/\n/"):
