@@ -60,6 +60,14 @@ def test_values_arrive_whole(make):
         make("client", "DIR=a")
 
 
+@pytest.mark.parametrize("named", ["prod", "acme/prod"])
+def test_a_target_keeps_the_organization_of_its_stack(checkout, named):
+    (checkout.root / "stacks/Pulumi.prod.yaml").touch()
+    (checkout.root / "etcd_component.py").write_text("import sys; print(*sys.argv[1:])")
+    done = checkout.run("acme/prod", f"scripts/stack destroy {named}")
+    assert done.stdout == "destroy acme/prod\n", done.stderr
+
+
 def test_reading_creates_no_stack(checkout):
     (checkout.root / "etcd_component").symlink_to(ROOT / "etcd_component")
     done = checkout.run("three", "scripts/stack status three")

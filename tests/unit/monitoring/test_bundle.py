@@ -237,6 +237,10 @@ def test_a_directory_belongs_to_one_stack(stack: Callable[..., None], tmp_path: 
         match=r"has the files of the stack prod; choose another",
     ):
         write("test", tmp_path)
+    assert write("organization/prod", tmp_path) == {}
+    for namesake in "acme/prod", "organization/other/prod":
+        with pytest.raises(ReportedError, match="choose another"):
+            write(namesake, tmp_path)
 
 
 def test_the_command_line_reports_changes_but_no_secrets(
