@@ -143,7 +143,11 @@ SOME_ENDPOINTS = Need(
     "the endpoints change, and at least one of them stays",
     afterwards=(
         Step(ALL, "give them the new endpoints before the last of the former ones goes"),
-        Step(PATRONI, "needs no restart, because it asks etcd for the members"),
+        Step(
+            PATRONI,
+            "it learns of new members only within 10 x `ttl`, at least five minutes, and from one"
+            " that it knows; its next start and `patronictl` need the new files",
+        ),
         _RESTART_VIP_MANAGER,
         _RECONFIGURE_API_SERVERS,
     ),

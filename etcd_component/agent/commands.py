@@ -133,6 +133,12 @@ COMMANDS = {
         limit=300,
         locks=(),
     ),
+    "endpoint": Command(
+        "clients.endpoint",
+        "since when clients can know this member, and which members serve, as JSON",
+        limit=30,
+        locks=(),
+    ),
     "handshakes": Command(
         "clients.handshakes",
         "the failed handshakes of some hosts (stdin), as JSON; may reset their connections",

@@ -21,7 +21,7 @@ def observed(stack: StackPlan) -> dict[str, PatroniView]:
     plans = [
         plan
         for plan in stack.clusters
-        if not plan.adopting and demotions.needs_keys(plan, is_preview=stack.run.is_preview)
+        if not plan.adopting and _needs_keys(plan, is_preview=stack.run.is_preview)
     ]
     seen = dict(zip((each.cluster.name for each in plans), for_each(_view, plans), strict=True))
     return seen | {each.name: scopes.view(each) for each in demotions.deleted_clusters(stack)}
@@ -42,6 +42,11 @@ def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniVi
             reading = Reading(tuple(each for each in store.scopes if each.api == V3))
             return PatroniView(reading, found.access.users, found.access.roles)
     return PatroniView(Reading(error=machine.error or "its member did not list the keys"))
+
+
+def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
+    may_announce_wait = is_preview and not all(each.delays_cure for each in plan.departures)
+    return may_announce_wait or demotions.needs_keys(plan, is_preview=is_preview)
 
 
 def _view(plan: ClusterPlan) -> PatroniView:

@@ -10,6 +10,7 @@ from etcd_component.plan.access.types import AccessPlan
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.destroy import unfinished_destroy
 from etcd_component.plan.members import bootstrap, membership
+from etcd_component.plan.patroni import departures
 from etcd_component.plan.pki import (
     ca_renewal,
     ca_rotation,
@@ -83,6 +84,7 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
         operations=tuple(operations.asked(plan)),
         client_needs=tuple(client_needs.planned(plan)),
         trust_change=trust_change.planned(plan),
+        departures=tuple(departures.planned(plan)),
         reads_clock=_reads_clock(plan),
     )
 

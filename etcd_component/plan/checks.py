@@ -29,7 +29,7 @@ from etcd_component.plan.machines import (
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
-from etcd_component.plan.patroni import demotions
+from etcd_component.plan.patroni import demotions, known_members
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
@@ -137,6 +137,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         zones.weak_layout,
         demotions.unjudged,
         demotions.possible,
+        known_members.announced,
     ],
     Stage.UNDECLARED: [removals.unsafe],
     Stage.DROPPED: [demotions.by_deletion],

@@ -8,6 +8,7 @@ from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.failures import Failure
 from etcd_component.ssh.probe import Answer
 
@@ -113,6 +114,8 @@ class Observations:
     """The key is the cluster that restores the file."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
     """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
+    endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
+    """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
     machines: Mapping[Machine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """A cluster that gets a higher quota without some of its machines lists these members."""

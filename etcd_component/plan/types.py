@@ -13,6 +13,7 @@ from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan.access.types import AccessPlan, ClientNeed
 from etcd_component.plan.observations import Observations
+from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.run_context import RunContext
@@ -292,6 +293,7 @@ class ClusterPlan:
     """The table is asked about these. They follow from the fields above, like those below."""
     client_needs: tuple[ClientNeed, ...] = ()
     trust_change: TrustChange = field(default_factory=TrustChange)
+    departures: tuple[Departure, ...] = ()
     reads_clock: bool = False
     """A step needs the present time of the machine that runs Pulumi."""
 

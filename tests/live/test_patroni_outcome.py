@@ -35,5 +35,5 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
     leader = pair.leader
     stack.edit(etcd_clients={"vip-main": CLIENTS["vip-main"]}, etcd_accept_demotion=["main"])
     said = words(stack.up())
-    assert f"main may have lost its primary: {leader} has stopped renewing" in said
+    assert f"main may have lost its primary: {leader} has not renewed" in said
     assert SAME not in said

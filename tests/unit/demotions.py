@@ -1,6 +1,7 @@
 """These helpers check an edit of a cluster that a Patroni uses."""
 
 from dataclasses import replace
+from functools import cache
 
 from etcd_component.model import Client, Permission
 from etcd_component.plan.observations import PatroniView
@@ -27,6 +28,17 @@ def scope(name="main", *, paused=False, version="4.1.5", **fields):
 
 def used(size=3, **settings):
     return cluster(size, **{"clients": (PG,), **settings})
+
+
+def of_members(*numbers, **settings):
+    model = used(max(numbers), **settings)
+    return replace(model, instances=tuple(model.instances[seq - 1] for seq in numbers))
+
+
+@cache
+def grown(founders):
+    """Return the state of a cluster that has grown to three members."""
+    return state(recorded(used(3), before=state(recorded(used(founders)))))
 
 
 def client(**fields):

@@ -108,6 +108,8 @@ class NodeState:
     """Whether etcd has written data here, so that the member may have voted."""
     data_ids: str = ""
     """The IDs of the member and the cluster that wrote the data."""
+    joined_at: float = 0
+    """When those IDs were recorded, in seconds since 1970; 0 if they were not."""
     knows_peers: bool = False
     """Whether `known_peers` were recorded. If so, none means that it is the only member."""
     known_peers: tuple[Peer, ...] = ()
@@ -143,6 +145,9 @@ class NodeState:
     moved_from: str = ""
     moved_peers: tuple[Peer, ...] = ()
     """Meanwhile, the new peer URLs of all members that have moved."""
+    endpoint_changed_at: float = 0
+    """When the last change of its client URL began or ended; 0 without one."""
+    is_changing_endpoint: bool = False
     former_peer_url: str = ""
     """The peer URL in the member list, while a change of the peer port is in progress."""
 
@@ -207,6 +212,11 @@ class NodeState:
         if (record := self.adoption_record) and record.is_pending:
             found.add(Operation.HAND_BACK if record.has_finished else Operation.ADOPTION)
         return frozenset(found)
+
+    @property
+    def has_loaded_new_endpoint(self) -> bool:
+        """Whether etcd has started since an unfinished change of its client URL began."""
+        return self.is_changing_endpoint and self.started_at > self.endpoint_changed_at
 
     @property
     def has_joined(self) -> bool:

@@ -60,6 +60,7 @@ def run(run: Run[VersionOptions]) -> None:
     _refuse_another_member(paths, state, desired["etcd.yaml"], change)
     trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))
     refuse_unsafe_logins(state, trust, trust._replace(configuration=desired["etcd.yaml"]))
+    _note_new_endpoint(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
     # switches. One that moves cannot run with that, so `binary` switches it at once.
@@ -83,6 +84,12 @@ def run(run: Run[VersionOptions]) -> None:
     # `move-start` starts a member that has a new address.
     if state.has_membership and instance.holds_member and not state.is_moving:
         restart_if_down(instance, state, run.options)
+
+
+def _note_new_endpoint(paths: Paths, desired: str) -> None:
+    key = "advertise-client-urls"
+    if value_in(files.read_text(paths.settings), key) not in {"", value_in(desired, key)}:
+        markers.begin_endpoint_change(paths)
 
 
 def _has_run_here(state: NodeState) -> bool:

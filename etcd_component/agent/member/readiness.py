@@ -289,6 +289,8 @@ def seal(instance: Instance, client: Client) -> None:
     wal.note_identity(instance.paths, state, instance.data)
     remember_peers(instance, state, client)
     markers.end_bootstrap(instance.paths)
+    if state.has_loaded_new_endpoint:
+        markers.end_endpoint_change(instance.paths)
     alone = f"{instance.name}={instance.new_peer_url}"
     if not state.has_joined or state.initial_cluster != alone:
         config_file.write_joined(instance, state)

@@ -183,6 +183,16 @@ def forget_moved_peers(paths: Paths) -> None:
     files.remove(paths.moved_peers)
 
 
+def begin_endpoint_change(paths: Paths) -> None:
+    """Record that the member gets another client URL at its next start."""
+    files.atomic_write(paths.new_endpoint, "")
+
+
+def end_endpoint_change(paths: Paths) -> None:
+    """Record that clients can learn of the new client URL from now on."""
+    files.atomic_write(paths.new_endpoint, "served\n")
+
+
 def begin_port_change(paths: Paths, former_url: str) -> None:
     """Record the peer URL that the member list has until the rollout."""
     files.atomic_write(paths.former_peer_url, f"{former_url}\n")

@@ -52,6 +52,7 @@ def read(paths: Paths) -> NodeState:
         initial_cluster=value_in(membership, "initial-cluster"),
         has_written_data=paths.identity.exists(),
         data_ids=files.read_text(paths.identity).strip(),
+        joined_at=files.modified(paths.identity),
         knows_peers=paths.known_peers.exists(),
         known_peers=known_peers(paths),
         has_left=has_left(paths),
@@ -70,6 +71,9 @@ def read(paths: Paths) -> NodeState:
         moved_from=files.read_text(paths.moved_from).strip(),
         moved_peers=_peers(paths.moved_peers),
         former_peer_url=former_peer_url(paths),
+        endpoint_changed_at=files.modified(paths.new_endpoint),
+        is_changing_endpoint=paths.new_endpoint.exists()
+        and not files.has_content(paths.new_endpoint),
         rejoin_done=_number(paths.rejoined),
         rejoin_begun=rejoin_begun,
         is_rejoining=rejoin_begun is not None and not _is_member(paths, membership),

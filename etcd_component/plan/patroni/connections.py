@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients as table
 from etcd_component.model import Authority
+from etcd_component.plan.patroni import departures
 from etcd_component.plan.patroni.risk import (
     BESIDE_FILES,
     COPY_FIRST,
@@ -52,9 +53,18 @@ def _of_endpoints(plan: ClusterPlan, *, replaces_installed: bool) -> Iterator[Ri
     reverts = keeps_published or any(
         each.repeats_rollout and not each.restarts for each in plan.staying
     )
-    if replaces_installed and reverts:
+    replaces_published = previous.under_way and previous.endpoints and not keeps_published
+    if (replaces_installed or replaces_published) and departures.only_replaces(plan):
+        # The update waits until a running Patroni has learnt of the new members.
+        yield Possible(
+            "it cannot reach the new members, has `use_proxies`, or restarts with its former hosts",
+            "Open the new members' client port to each database server first. With `use_proxies`,"
+            " pause Patroni, and restart it with its new files. In any case, after the update,"
+            f" {copy_files()}",
+        )
+    elif replaces_installed and reverts:
         yield Possible("it has only the endpoints of the half-done update", _check_hosts(plan))
-    elif replaces_installed or (previous.under_way and previous.endpoints and not keeps_published):
+    elif replaces_installed or replaces_published:
         wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}
         # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
         yield Certain(

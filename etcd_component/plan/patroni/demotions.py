@@ -43,11 +43,6 @@ def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     return 0 < len(seen.live) == len(seen.reading.scopes)
 
 
-def has_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Tell whether the update may cut off a live scope, even one that is paused or accepted."""
-    return bool(_risks(plan, stack.observed.patroni.get(plan.cluster.name)))
-
-
 def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
     """Return the clusters that the update begins to delete."""
     previous = review_scope.concerned(stack)

@@ -5,7 +5,7 @@ import shutil
 import signal
 import tempfile
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
@@ -19,6 +19,7 @@ import pulumi
 from etcd_component.model import Cluster, Login, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
+from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import sdk_check
@@ -48,8 +49,10 @@ class Run:
     """A review leaves their plans here, by name, for the components to register."""
     scopes: dict[str, Future[Reading]] = field(default_factory=dict)
     """A review leaves here what it reads of Patroni at the start of an update, by cluster."""
-    at_risk: set[str] = field(default_factory=set)
-    """The update may cut off the clients of these clusters, so unchanged keys prove nothing."""
+    waits: dict[str, Callable[[Sequence[Departure]], Wait | None]] = field(
+        default_factory=dict, repr=False
+    )
+    """It also leaves a function that asks the nodes how long some departures must wait."""
     comparisons: list[Callable[[], tuple[str, bool]]] = field(default_factory=list, repr=False)
     """Each says at the end what has become of one cluster's scopes, and whether it warns."""
     commands: set[str] = field(default_factory=set)

@@ -4,6 +4,7 @@ It compares after the deletions, because those remove users and members. No reso
 """
 
 import asyncio
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -21,7 +22,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import Reading
 from etcd_component.status.collect import renewals, scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
-from etcd_component.status.output.primaries import compared, uncompared
+from etcd_component.status.output.primaries import compared, protection, uncompared, unproven
 
 
 def report(
@@ -45,12 +46,19 @@ def report(
                 display.summary(text)
             return
         updated = _as_updated(plan.cluster, *known[1:])
-        compare = partial(_compare, before, updated, doubts_all=updated.name in current.at_risk)
-        if pulumi.runtime.get_root_resource() is None:
-            # A package for another language does not learn when the deletions end.
+        joined = 0 if known[0] else time.time()
+        # A package for another language does not learn when the deletions end.
+        is_package = pulumi.runtime.get_root_resource() is None
+
+        def compare() -> tuple[str, bool]:
+            text, is_warning = _compare(before, updated)
+            if is_package and not is_warning and _deletes_later(plan):
+                text = unproven(updated.name, "users and members are removed after its last look")
+            lines = text, protection(plan, before, joined, time.time())
+            return "\n  ".join(filter(None, lines)), is_warning
+
+        if is_package:
             text, is_warning = await asyncio.to_thread(compare)
-            if plan.deletes_instances or _has_need(plan, clients.LOST_ACCESS):
-                text += "\n  Users and members are removed later; then run `etcd-cluster status`."
             display.summary(text, is_warning=is_warning)
             return
         if not current.comparisons:
@@ -60,8 +68,9 @@ def report(
     pulumi.Output.all(ordering.unfinished(steps).apply(len), *credentials).apply(prepare)
 
 
-def _has_need(plan: ClusterPlan, need: clients.Need) -> bool:
-    return any(each.need == need for each in plan.client_needs)
+def _deletes_later(plan: ClusterPlan) -> bool:
+    takes_access = any(each.need == clients.LOST_ACCESS for each in plan.client_needs)
+    return plan.deletes_instances or takes_access
 
 
 def _as_updated(
@@ -86,13 +95,11 @@ def _comparing_afterwards(current: run.Run) -> Iterator[None]:
             display.summary(text, is_warning=is_warning)
 
 
-def _compare(before: Reading, cluster: DesiredCluster, *, doubts_all: bool) -> tuple[str, bool]:
+def _compare(before: Reading, cluster: DesiredCluster) -> tuple[str, bool]:
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
             after, stopped = renewals.awaited(
-                partial(reader.read, [each.prefix for each in before.scopes]),
-                before,
-                doubts_all=doubts_all,
+                partial(reader.read, [each.prefix for each in before.scopes]), before
             )
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
         after, stopped = Reading(error=type(error).__name__), set()

@@ -12,7 +12,7 @@ import pulumi
 
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
-from etcd_component.observe import edit, scopes
+from etcd_component.observe import edit, known_members, scopes
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import Stage, checked
@@ -23,7 +23,6 @@ from etcd_component.resources.engine import run
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.review import machines, observation, planning
 from etcd_component.resources.review.reporter import Reporter
-from etcd_component.status.collect import renewals
 
 
 class _Registered(Protocol):
@@ -119,14 +118,13 @@ class UpdateReview:
             self._run.clean_ups.append(self._drift.clean_up)
 
     def _start_reading_scopes(self) -> None:
-        """Read Patroni's scopes for the update's closing words, while resources are registered."""
+        """Read Patroni's scopes for guards and closing words, while resources are registered."""
         line, pool = self._run.invoked.line, ThreadPoolExecutor()
         if line.is_update or not line.command:
             for plan in self._plan.clusters:
                 reading = pool.submit(scopes.before_update, self._plan, plan)
                 self._run.scopes[plan.cluster.name] = reading
-                if renewals.may_cut_off_clients(self._plan, plan):
-                    self._run.at_risk.add(plan.cluster.name)
+                self._run.waits[plan.cluster.name] = partial(known_members.wait_now, plan, reading)
         pool.shutdown(wait=False)
 
     def _describe(self, plan: StackPlan) -> None:

@@ -10,10 +10,12 @@ from pulumi_command import remote
 from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.plan.patroni.types import Change
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.engine import clock, ordering, random_values
+from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
 from etcd_component.resources.messages import primaries, reachability, update_summary
 from etcd_component.resources.steps import access, adoption, fenced_machines, leader_zone, restore
@@ -39,7 +41,7 @@ class ClusterResources:
     steps: Sequence[pulumi.Resource]
     """These resources succeed in a complete update."""
     settled: pulumi.Input[Sequence[pulumi.Resource]]
-    """These lasting steps resolve once the update has also handed the leadership to its zone."""
+    """These lasting steps resolve once the update has placed the leader, and members may leave."""
 
     def __init__(
         self,
@@ -78,7 +80,7 @@ class ClusterResources:
         reachability.report(plan, members, list(rollouts.values()))
         update_summary.report(plan, members, rollouts, [*restored, *lost])
         # Before the next step, which marks the destroy as taken back.
-        self._done += unfinished_destroy.leave(context, self._done, self._child)
+        self._done += self._leave_after_destroy()
         declared = self._grant_access(members, passwords)
         self._install_services(declared, rollouts)
         certified = self._issue_client_certificates(clients, prepared)
@@ -88,7 +90,7 @@ class ClusterResources:
         self._done += restore.record(context, self._done, self._child)
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
-        self.settled = leader_zone.with_leader_placed(context, self._lasting(self.steps))
+        self.settled = self._settle()
         credentials = self.ca_cert, self.client.certificate, self.client.key, context.root.password
         primaries.report(plan, self.steps, *credentials)
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
@@ -104,6 +106,20 @@ class ClusterResources:
         """Return the steps except those of a restore, on which the next update would not depend."""
         return [step for step in steps if step not in self._restore_steps]
 
+    def _leave_after_destroy(self) -> list[pulumi.Resource]:
+        if not self.plan.unfinished_destroy:
+            return []
+        opts = self._child.merge(wait_before(self.plan, Change.REMOVAL, self._done))
+        return unfinished_destroy.leave(self._context, self._done, opts)
+
+    def _settle(self) -> Any:
+        placed = leader_zone.with_leader_placed(self._context, self._lasting(self.steps))
+        opts = pulumi.ResourceOptions(depends_on=placed)
+        opts = opts.merge(wait_before(self.plan, Change.LOSS, self.steps))
+        if not self.plan.unfinished_destroy:
+            opts = opts.merge(wait_before(self.plan, Change.REMOVAL, self.steps))
+        return opts.depends_on
+
     def _recall_clients(self) -> dict[str, Client]:
         """Return the declared clients by name, with the certificates issued to them so far."""
         certificates = self.plan.pki.certificates.clients
@@ -117,7 +133,9 @@ class ClusterResources:
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model, self.plan.pki, revoked, self._protected)
         name = resource_names.record(self.model.name, "owner")
-        reading, now = clock.read(self.plan, self._protected)
+        # This wait precedes all steps, because a new certificate already lacks the former address.
+        first = self._protected.merge(wait_before(self.plan, Change.NEW_ENDPOINT))
+        reading, now = clock.read(self.plan, first)
         # Only some updates use the clock, or the owner in root's password, but all wait for them:
         # with `--target`, the engine fails if a recorded dependency is registered too late.
         self._owner = random_values.stash(
@@ -224,12 +242,13 @@ class ClusterResources:
         joined = self._lasting(self._done)
         rollouts: dict[str, remote.Command] = {}
         trust = TrustGuard(self._context, restarts=True)
+        known = wait_before(self.plan, Change.RESTART, joined)
         for name, instance in self._instances.items():
             earlier = () if self.plan.bootstrap.is_first_attempt else rollouts.values()
             order = ordering.after(
                 [*self._restore_steps, *earlier], trust.before(name, [*joined, *earlier])
             )
-            rollouts[name] = member.roll_out(instance, joined, order)
+            rollouts[name] = member.roll_out(instance, joined, order.merge(known))
         self._done += rollouts.values()
         return rollouts
 

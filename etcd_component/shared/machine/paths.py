@@ -129,6 +129,8 @@ class Paths:
     """Exists from an adoption until the rollout: other members may have former certificates."""
     former_peer_url = _OfMember("former-peer-url")
     """The previous peer URL, while a change of the peer port is in progress."""
+    new_endpoint = _OfMember("new-endpoint")
+    """Written when the client URL changes, and again, with content, once the member serves it."""
     moved_from = _OfMember("moved-from")
     """The former address, until the cluster knows the member at its new one."""
     moved_peers = _OfMember("moved-peers")

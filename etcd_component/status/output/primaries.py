@@ -1,14 +1,18 @@
 """This pure module says what an update has done to PostgreSQL, and what a destroy would do."""
 
+import math
+import time
 from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
-from etcd_component.model.words import some_of
-from etcd_component.plan.types import ClusterPlan
+from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.types import ClusterPlan, MemberAction
+from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Reading, Scope
 
 _MOST = 8
 """A message names so many scopes, and counts the others."""
+_ADVICE = "Run `etcd-cluster status`."
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
 
 
@@ -19,10 +23,8 @@ def compared(
 
     `stopped` are the prefixes of the scopes whose leader no longer renews its key.
     """
-    advice = "Run `etcd-cluster status`."
     if after.error or after.is_stale:
-        reason = after.error or "etcd has no quorum"
-        return f"Cluster {cluster}: PostgreSQL was not checked: {reason}. {advice}", True
+        return unproven(cluster, after.error or "etcd has no quorum"), True
     troubles, news, same = [], [], dict.fromkeys((_SAME, _SAME_PRIMARY), 0)
     for old in (each for each in before.scopes if each.servers):
         new = after.scope(old.prefix) or Scope(old.prefix)
@@ -37,8 +39,33 @@ def compared(
         lines.append(f"{_clusters_have(more)} a change or a problem, too.")
     lines += (f"{_clusters_have(count)} {what}." for what, count in same.items() if count)
     if troubles:
-        lines.append(advice)
+        lines.append(_ADVICE)
     return f"Cluster {cluster}: " + "\n  ".join(lines), bool(troubles)
+
+
+def unproven(cluster: str, reason: str) -> str:
+    """Return the closing words of an update that saw no renewal after its last change."""
+    return (
+        f"Cluster {cluster}: the update could not tell whether PostgreSQL has kept its primary:"
+        f" {reason}. {_ADVICE}"
+    )
+
+
+def protection(plan: ClusterPlan, before: Reading, joined: float, now: float) -> str:
+    """Say from when Patroni knows the new voters; empty without any, or if it does already.
+
+    They had joined at the time `joined`. Both times are of this machine, in seconds since 1970.
+    """
+    new = [each.name for each in plan.members_to(MemberAction.JOIN) if not each.instance.learner]
+    seconds = max((discovery_seconds(each) for each in before.scopes if each.servers), default=0)
+    if not new or joined + seconds <= now:
+        return ""
+    moment = time.strftime("%H:%M:%S UTC", time.gmtime(joined + seconds))
+    return (
+        f"{join_words(new)} {'protect' if new[1:] else 'protects'} Patroni from {moment} on, in"
+        f" {math.ceil(joined + seconds - now)} s. Until then it may know only the former members,"
+        " so keep those running."
+    )
 
 
 def uncompared(plan: ClusterPlan, before: Reading) -> str:
@@ -73,7 +100,10 @@ def _trouble(old: Scope, new: Scope, *, has_stopped: bool) -> str:
     if not new.leading:
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"
     if has_stopped:
-        return f"may have lost its primary: {new.leader} has stopped renewing the leader's key"
+        return (
+            f"may have lost its primary: {new.leader} has not renewed the leader's key since the"
+            " last change, so the update could not tell"
+        )
     return "" if _has_primary(new) else f"has the leader {new.leader}, which is no running primary"
 
 

@@ -52,8 +52,6 @@ def leave(
     Raises RunError if the state does not show how to reach one.
     """
     plan, cluster = context.plan, context.cluster
-    if not plan.unfinished_destroy:
-        return []
     done: list[pulumi.Resource] = []
     for member in plan.undeclared:
         name, node = member.name, member.node

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.model import Permission, Restore, User
+from etcd_component.model import Permission, Restore
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit, scopes
 from etcd_component.plan.checks import PREFLIGHT, Stage, checked
@@ -17,7 +17,6 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import Reading, Server
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import is_revealed
-from etcd_component.status.collect import renewals
 from tests.unit.checking import having_seen, in_run
 from tests.unit.demotions import (
     CERTAIN,
@@ -32,7 +31,7 @@ from tests.unit.demotions import (
 )
 from tests.unit.exported import with_client_certificates
 from tests.unit.external_cas import EXPIRED, OTHER
-from tests.unit.half_done import exported, interrupted, interrupted_exports
+from tests.unit.half_done import exported, interrupted_exports
 from tests.unit.models import setting, with_all, with_instance
 from tests.unit.plans import stack_plan_of
 from tests.unit.states import NEW, after_update_to
@@ -265,23 +264,3 @@ def test_a_half_done_update_of_an_earlier_release_excuses_only_its_own_edit(afte
         for resource in state.exported.values():
             resource.get("outputs", {}).get("desired", {}).pop("access", None)
         assert verdict(planned(used(), RESTART(after), previous=state)) == expected
-
-
-def test_the_closing_words_wait_for_a_renewal_after_each_risk():
-    def doubts(stack):
-        return renewals.may_cut_off_clients(stack, *stack.clusters)
-
-    state = dict(half_done(used(), ROTATED))["after etcd-user-pg"]
-    assert doubts(planned(used(), ROTATED, previous=state))
-    assert doubts(planned(used(1), RESTART(used(1))))
-    assert doubts(planned(used(), used(options={"max-txn-ops": 1})))
-    assert doubts(planned(used(clients=()), ONE, in_etcd=used()))
-    assert not doubts(planned(used(), RESTART(used())))
-
-
-def test_the_closing_words_wait_after_a_removal_that_an_update_has_left_over():
-    before, after = used(users=(User("app", ("root",)),)), used()
-    old = exported(before)
-    state = dict(interrupted(old, exported(after, old)))["after etcd-declared"]
-    stack = planned(before, after, previous=state)
-    assert renewals.may_cut_off_clients(stack, *stack.clusters)

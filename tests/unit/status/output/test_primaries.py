@@ -9,7 +9,7 @@ from etcd_component.model import Client, Permission, Restore
 from etcd_component.shared.patroni.scope import Reading, Scope, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import renewals
-from etcd_component.status.output.primaries import compared, destroyed, uncompared
+from etcd_component.status.output.primaries import compared, destroyed, protection, uncompared
 from tests.unit.exported import state_after
 from tests.unit.plans import plan_of
 from tests.unit.recording import cluster, recorded
@@ -46,7 +46,7 @@ def test_each_outcome_has_its_sentence(old, new, words, warns):
 
 @pytest.mark.parametrize("after", [Reading(error="no answer"), Reading((scope(),), is_stale=True)])
 def test_unconfirmed_keys_are_not_compared(after):
-    assert "was not checked" in compared("etcd", Reading((scope(),)), after, ())[0]
+    assert "could not tell" in compared("etcd", Reading((scope(),)), after, ())[0]
 
 
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
@@ -63,10 +63,20 @@ def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patro
     assert not uncompared(plan_of(state, cluster(3)), unread)
 
 
+def test_a_growth_says_from_when_the_new_members_protect_patroni():
+    state, used = state_after(recorded(cluster(1))), Reading((scope(),))
+    growth = plan_of(state, cluster(3))
+    expected = "etcd-2 and etcd-3 protect Patroni from 00:06:30 UTC on, in 320 s"
+    assert expected in protection(growth, used, 60, 70)
+    assert not protection(growth, used, 60, 390)
+    assert not protection(growth, Reading(), 60, 70)
+    assert not protection(plan_of(state, cluster(1)), used, 60, 70)
+
+
 def test_many_scopes_take_few_lines():
     many = Reading(tuple(scope(name=f"s{number}") for number in range(100)))
     text, _ = compared("etcd", many, many, [each.prefix for each in many.scopes[2:]])
-    assert text.count("has stopped renewing") == 8
+    assert text.count("could not tell") == 8
     assert "2 PostgreSQL clusters have the same primary and timeline as before." in text
     assert "s7 and 92 more" in destroyed("etcd", many)
 
@@ -77,18 +87,18 @@ def test_a_destroy_tells_unknown_from_unused():
 
 
 @pytest.mark.parametrize(
-    ("age", "election", "doubts_all", "seconds", "has_stopped"),
+    ("age", "election", "seconds", "has_stopped"),
     [
-        (lambda now: now + 1, 99, False, 0, False),
-        (lambda now: now + 1, 99, True, 14, True),
-        (lambda now: (now + 6) % 10, 99, True, 4, False),
-        (lambda now: now + 15, 99, False, 14, True),
-        (lambda now: (now + 15) % 17, 99, False, 2, False),
-        (lambda now: now if now < 5 else now - 5, 5, True, 19, True),
+        (lambda now: now + 1, 99, 14, True),
+        (lambda now: (now + 6) % 10, 99, 4, False),
+        (lambda now: now + 15, 99, 14, True),
+        (lambda now: (now + 15) % 17, 99, 2, False),
+        (lambda now: now if now < 5 else now - 5, 5, 19, True),
     ],
 )
-def test_only_a_doubt_makes_it_wait_for_a_renewal(
-    monkeypatch, age, election, doubts_all, seconds, has_stopped
+@pytest.mark.parametrize("leader_before", ["a", ""])
+def test_it_waits_for_a_renewal_after_the_last_change(
+    monkeypatch, age, leader_before, election, seconds, has_stopped
 ):
     slept = []
     clock = SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept))
@@ -99,5 +109,5 @@ def test_only_a_doubt_makes_it_wait_for_a_renewal(
         reading = Reading((scope(lease_age=age(now)),), began=now, ended=now)
         return replace(reading, term=2 + (now >= election))
 
-    _, stopped = renewals.awaited(read, Reading((scope(),)), doubts_all=doubts_all)
+    _, stopped = renewals.awaited(read, Reading((scope(leader_before),)))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)

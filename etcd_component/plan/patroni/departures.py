@@ -1,0 +1,84 @@
+"""The steps of an update after which Patroni needs another member than before."""
+
+from collections.abc import Collection, Iterator, Mapping
+
+from etcd_component.model import Node
+from etcd_component.plan.patroni.types import Change, Departure
+from etcd_component.plan.types import ClusterPlan, Mode, names_of
+
+
+def planned(plan: ClusterPlan) -> Iterator[Departure]:
+    """Yield the departures that another voter outlasts. For the rest, no wait would help."""
+    if plan.mode is not Mode.UPDATE or plan.restore:
+        return
+    leaving, readdressed, founders = _leaving(plan), _readdressed(plan), _founders(plan)
+    after = {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
+    voted = {each.name for each in plan.staying if not each.is_promoted}
+    before = leaving | {name: node for name, node in after.items() if name in voted}
+    arriving = frozenset({*readdressed, *names_of([*plan.joining, *plan.rejoining])})
+
+    def departure(
+        change: Change, going: Collection[str], voters: Mapping[str, Node | None]
+    ) -> Iterator[Departure]:
+        others = {name: node for name, node in voters.items() if name not in going}
+        if going and others:
+            is_urgent = _delays_cure(plan, change)
+            yield Departure(change, tuple(going), others, founders, arriving, is_urgent)
+
+    yield from departure(Change.NEW_ENDPOINT, readdressed, before)
+    if before and before.keys() <= {*readdressed}:
+        return
+    meanwhile = leaving | after
+    if founders.isdisjoint(meanwhile):
+        yield from departure(Change.LOSS, _lost(plan), meanwhile)
+    for each in plan.staying:
+        rest = meanwhile.keys() - {each.name}
+        restarts = each.name in after and (each.restarts or each.repeats_rollout)
+        # A single other voter has no quorum during the restart, so knowing it is of no use.
+        if restarts and len(rest) > 1 and founders.isdisjoint(rest):
+            yield from departure(Change.RESTART, [each.name], meanwhile)
+    yield from departure(Change.REMOVAL, leaving, after)
+
+
+def only_replaces(plan: ClusterPlan) -> bool:
+    """Tell whether the former voters serve at their endpoints until all new ones have joined."""
+    return not _readdressed(plan) and any(each.change is Change.REMOVAL for each in plan.departures)
+
+
+def _leaving(plan: ClusterPlan) -> dict[str, Node | None]:
+    voters = (each for each in plan.leaving if not plan.previous.of(each.name).is_learner)
+    return {each.name: each.node for each in voters}
+
+
+def _lost(plan: ClusterPlan) -> list[str]:
+    return [each.name for each in plan.lost_removals if not each.is_done]
+
+
+def _readdressed(plan: ClusterPlan) -> list[str]:
+    return [
+        each.name
+        for each in plan.staying
+        if not (recorded := plan.previous.of(each.name)).is_learner
+        and recorded.client_url not in {"", each.instance.client_url}
+    ]
+
+
+def _founders(plan: ClusterPlan) -> frozenset[str]:
+    """Return none for an adopted cluster, whose members may have joined just before."""
+    if plan.adoption:
+        return frozenset()
+    names = (entry.partition("=")[0] for entry in plan.previous.founders or ())
+    return frozenset(
+        each.name
+        for each in map(plan.previous.of, names)
+        if each.is_present and not each.move.count and each.reports.join.member != "joined"
+    )
+
+
+def _delays_cure(plan: ClusterPlan, change: Change) -> bool:
+    if change is Change.REMOVAL:
+        return False  # Members leave after all other steps.
+    if plan.pki.replaces_expired_ca or any(each.raises_quota for each in plan.staying):
+        return True
+    # Lost members are removed, and damaged ones rejoin, before the restarts.
+    return change is not Change.RESTART and bool(_lost(plan) or plan.rejoining)

@@ -1,0 +1,105 @@
+"""Which members Patroni is sure to know, and how long an update waits until it knows another.
+
+Patroni asks for the members every 10 x ttl, and only those that it knows (`patroni/dcs/etcd.py`).
+If the last of them goes earlier, it stays cut off until its restart, also in a pause.
+"""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+
+from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.patroni.types import Change, Departure, Wait
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.patroni.discovery import discovery_seconds
+from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.protocol.endpoint import Endpoint
+
+_MOST_NAMES = 8
+_UNREAD = Scope("")
+"""A scope with Patroni's default times stands for those whose keys cannot be read."""
+_WHILE_WAITING = (
+    "The database servers must be able to reach those members. It is safe to interrupt the wait;"
+    " the next update waits for the rest"
+)
+_IF_CUT_OFF = (
+    "Run `etcd-cluster status` afterwards. If Patroni is cut off, give it its new files and restart"
+    " it, on the primary first"
+)
+
+
+def exposed(plan: ClusterPlan, reading: Reading) -> list[Scope]:
+    """Return the scopes to wait for. A member that is late with its renewal may yet come back."""
+    settings = plan.cluster.settings
+    used = [each for each in reading.scopes if each.servers]
+    if used or not (reading.error or reading.skipped):
+        return [each for each in used if not is_accepted(each.prefix, settings.accept_demotion)]
+    is_expected = settings.pigsty_paths or any(each.kind == PATRONI for each in settings.clients)
+    return [_UNREAD] if is_expected else []
+
+
+def wait_before(
+    departure: Departure, scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
+) -> Wait | None:
+    """Return None if all scopes know a voter that stays. `seen` has the nodes that answered."""
+    going = {*departure.going}
+    serving = {name for each in seen.values() for name in each.serving}
+    if not seen:
+        serving = {*going, *departure.others}
+    usable = [name for name in departure.others if name in serving | departure.arriving]
+    others = usable or [*departure.others]
+    age = max(_age(name, departure, seen.get(name, Endpoint())) for name in others)
+    late = [each for each in scopes if discovery_seconds(each) > age]
+    if not late:
+        return None
+    subject = f"the {departure.change.value} of {join_words(departure.going)}"
+    longest = max(map(discovery_seconds, late))
+    reason = (
+        f"{_who(late)} may not know {join_words(others)} yet. It takes up to {longest} s to learn"
+        " of a member (10 x ttl, at least 300 s, plus three cycles), and without one it loses its"
+        " primary"
+    )
+    # A restart may bring the higher quota of an interrupted update. A removal frees no space.
+    needs_space = departure.change is not Change.REMOVAL and any(s.is_full for s in seen.values())
+    if departure.delays_cure or needs_space or not (usable and going & serving):
+        text = f"{reason}. The cluster is in trouble, so the update does not wait for that"
+        return Wait(0, subject, text, _IF_CUT_OFF)
+    seconds = math.ceil(longest - age)
+    return Wait(seconds, subject, f"{subject} waits {seconds} s, because {reason}", _WHILE_WAITING)
+
+
+def longest_wait(
+    departures: Sequence[Departure], scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
+) -> Wait | None:
+    """Return the wait that covers all these departures."""
+    waits = filter(None, (wait_before(each, scopes, seen) for each in departures))
+    return max(waits, key=lambda each: each.seconds, default=None)
+
+
+def announced(stack: StackPlan) -> Iterator[Problem]:
+    """Warn in a preview of each wait. An update says it when the wait begins."""
+    for plan in stack.clusters:
+        name = plan.cluster.name
+        if (seen := stack.observed.endpoints.get(name)) is None:
+            continue
+        scopes = exposed(plan, stack.observed.patroni[name].reading)
+        for change in Change:
+            departures = [each for each in plan.departures if each.change is change]
+            if wait := longest_wait(departures, scopes, seen):
+                remedy = by_hand(Action.DECIDE, wait.advice + ".")
+                yield Problem(plan.place, wait.text, remedy, is_warning=True, separator=".\n  ")
+
+
+def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:
+    is_first = name in departure.founders - departure.arriving and not endpoint.has_changed
+    return math.inf if is_first else endpoint.age
+
+
+def _who(scopes: Sequence[Scope]) -> str:
+    if _UNREAD in scopes:
+        return "Patroni, whose keys could not be read,"
+    names = some_of((each.name for each in scopes), _MOST_NAMES)
+    return f"Patroni in {'scopes' if scopes[1:] else 'scope'} {names}"

@@ -1,0 +1,44 @@
+"""The members that an update takes away from Patroni, and the wait before it does."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import Enum
+
+from etcd_component.model import Node
+
+
+class Change(Enum):
+    """The ways to take a member away, in the order of an update. Messages use the values."""
+
+    NEW_ENDPOINT = "change of the endpoint"
+    LOSS = "loss"
+    RESTART = "restart"
+    REMOVAL = "removal"
+
+
+@dataclass(frozen=True, slots=True)
+class Departure:
+    """Voters that stop serving at their endpoints, so that Patroni must know another one."""
+
+    change: Change
+    going: tuple[str, ...]
+    others: Mapping[str, Node | None] = field(repr=False)
+    """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""
+    founders: frozenset[str]
+    """These members are as old as the cluster, so every list of its members has had them."""
+    arriving: frozenset[str]
+    """These members get their endpoints earlier in the same update."""
+    delays_cure: bool
+    """A wait would hold back a step that ends an outage or brings back a spare voter."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """The time until Patroni is sure to know a member that stays."""
+
+    seconds: int
+    """It is 0 if the update goes ahead although Patroni may know none."""
+    subject: str
+    """The step that waits, such as "the removal of etcd-1"."""
+    text: str
+    advice: str

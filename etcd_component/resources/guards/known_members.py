@@ -1,0 +1,50 @@
+"""The guard that takes a member away only when Patroni is sure to know another one.
+
+The wait is no Command and changes no input, so it has no time limit, holds no lock on a node, and
+saved plans hold. The engine deletes nothing while the program waits, or after its interruption.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+import pulumi
+
+from etcd_component.model import summary_mark
+from etcd_component.plan.patroni.types import Change, Wait
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.messages import display
+
+_PROGRESS_SECONDS = 30
+
+
+def wait_before(
+    plan: ClusterPlan, change: Change, earlier: Sequence[pulumi.Resource] = ()
+) -> pulumi.ResourceOptions:
+    """Return options that hold a resource back for any wait, which begins after `earlier`."""
+    departures = [each for each in plan.departures if each.change is change]
+    # Only an update of real machines has this function.
+    ask = run.current().waits.get(plan.cluster.name) if departures else None
+    if ask is None:
+        return pulumi.ResourceOptions()
+    unfinished = ordering.unfinished(earlier)
+
+    async def waited() -> Sequence[pulumi.Resource]:
+        if not await unfinished.future() and (wait := await asyncio.to_thread(ask, departures)):
+            await _sit_out(plan, wait)
+        return []
+
+    return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(waited()))
+
+
+async def _sit_out(plan: ClusterPlan, wait: Wait) -> None:
+    text = f"{plan.place}: {wait.text}.\n  {wait.advice}."
+    if not wait.seconds:
+        display.warn(text)
+        return
+    display.warn(text, summary_mark.MINOR)
+    for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
+        display.progress(
+            f"Waiting {left} s before {wait.subject}, until Patroni knows another member"
+        )
+        await asyncio.sleep(min(left, _PROGRESS_SECONDS))

@@ -1,0 +1,123 @@
+"""An update waits before it takes away the last member that Patroni is sure to know."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import known_members
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.protocol.endpoint import Endpoint
+from tests.unit.checking import having_seen
+from tests.unit.demotions import grown, of_members, scope
+from tests.unit.plans import stack_plan_of
+from tests.unit.recording import node
+
+ALL = ("etcd-1", "etcd-2", "etcd-3")
+YOUNG = Endpoint(30, serving=ALL)
+MAIN = Reading((scope(),))
+
+
+def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG):
+    seen = {name: each for name, each in (("etcd-2", second), ("etcd-3", third)) if each}
+    stack = having_seen(
+        stack_plan_of(grown(founders), after),
+        patroni={"etcd": PatroniView(reading)},
+        endpoints={"etcd": seen},
+    )
+    return "\n".join(map(str, known_members.announced(stack)))
+
+
+def with_first(model, **fields):
+    first, *others = model.instances
+    return replace(model, instances=(replace(first, **fields), *others))
+
+
+THREE, WITHOUT_FIRST = of_members(1, 2, 3), of_members(2, 3)
+MORE_QUOTA = {"quota_bytes": 2 * THREE.settings.quota_bytes}
+EDITS = {
+    "removal": WITHOUT_FIRST,
+    "restart": of_members(1, 2, 3, log_level="debug"),
+    "change of the endpoint": with_first(THREE, node=node("10.10.10.99")),
+}
+
+
+@pytest.mark.parametrize("change", EDITS)
+def test_the_only_known_member_stays_until_another_is_old_enough(change):
+    after = EDITS[change]
+    assert f"the {change} of etcd-1 waits 300 s, because Patroni in scope main" in announced(after)
+    assert "waits 1 s" in announced(after, third=replace(YOUNG, age=329))
+    assert not announced(after, third=replace(YOUNG, age=330))
+    assert not announced(after, founders=3)
+    assert not announced(after, reading=Reading())
+
+
+@pytest.mark.parametrize("after", [THREE, of_members(1, 2), of_members(1, 2, 3, 4)])
+def test_nothing_waits_while_the_known_member_serves(after):
+    assert not announced(after)
+
+
+def test_members_that_join_in_the_same_update_need_the_whole_time():
+    assert "waits 330 s" in announced(of_members(4, 5, 6), founders=3)
+
+
+def test_a_founder_counts_only_if_it_serves_at_its_first_endpoint():
+    assert not announced(WITHOUT_FIRST, founders=2)
+    assert "waits" in announced(WITHOUT_FIRST, founders=2, second=replace(YOUNG, has_changed=True))
+    alone = replace(YOUNG, serving=("etcd-1", "etcd-3"))
+    assert "waits" in announced(WITHOUT_FIRST, founders=2, second=None, third=alone)
+
+
+def test_a_learner_counts_only_once_it_is_promoted():
+    old = replace(YOUNG, age=999)
+    assert "waits" in announced(with_first(WITHOUT_FIRST, learner=True), second=old)
+    assert not announced(WITHOUT_FIRST, second=old)
+
+
+@pytest.mark.parametrize(
+    ("reading", "words"),
+    [
+        (Reading((scope(), scope("slow", ttl=60))), "600 s, because Patroni in scopes main and"),
+        (Reading((scope(ttl=20, loop_wait=2),)), "waits 276 s"),
+        (Reading((scope(paused=True),)), "waits 300 s"),
+        (Reading(error="no answer"), "300 s, because Patroni, whose keys could not be read,"),
+    ],
+)
+def test_the_slowest_scope_decides(reading, words):
+    assert words in announced(WITHOUT_FIRST, reading=reading)
+
+
+def test_nodes_that_do_not_answer_count_as_new():
+    assert "waits 330 s" in announced(WITHOUT_FIRST, second=None, third=None)
+
+
+def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected():
+    assert not announced(of_members(2, 3, accept_demotion=("main",)))
+    assert not announced(WITHOUT_FIRST, reading=Reading((scope(servers=()),)))
+    assert not announced(of_members(2, 3, clients=()), reading=Reading(error="no answer"))
+
+
+@pytest.mark.parametrize(
+    ("after", "serving"),
+    [
+        (with_first(THREE, lost=True), ALL),
+        (of_members(1, 2, 3, **MORE_QUOTA), ALL),
+        (EDITS["change of the endpoint"], ALL[1:]),
+        (WITHOUT_FIRST, ALL[1:]),
+        (WITHOUT_FIRST, ()),
+    ],
+)
+def test_a_cure_goes_ahead_with_a_warning(after, serving):
+    text = announced(after, second=replace(YOUNG, serving=serving), third=None)
+    assert "so the update does not wait" in text
+    assert " waits " not in text
+
+
+def test_a_full_database_hurries_a_restart_but_no_removal():
+    full = replace(YOUNG, is_full=True)
+    assert "does not wait" in announced(EDITS["restart"], second=full)
+    assert "waits 300 s" in announced(WITHOUT_FIRST, second=full)
+
+
+def test_a_removal_still_waits_after_a_cure_in_the_same_update():
+    assert "the removal of etcd-1 waits" in announced(of_members(2, 3, **MORE_QUOTA))

@@ -1,0 +1,64 @@
+"""The steps that take a member away are registered only after the wait for Patroni."""
+
+import asyncio
+from concurrent.futures import Future
+from dataclasses import replace
+from functools import partial
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from etcd_component.observe import known_members as observed
+from etcd_component.resources.guards import known_members
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.ssh.errors import InspectionError
+from tests.unit.demotions import grown, of_members, scope
+from tests.unit.plans import plan_of
+from tests.unit.recording import Recording, node, record
+
+THREE = of_members(1, 2, 3)
+MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
+
+
+@pytest.fixture
+def update(monkeypatch):
+    """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
+
+    def run(model, *scopes):
+        reading, recording, registered = Future(), Recording(), []
+        reading.set_result(Reading(scopes))
+        agent = Mock(side_effect=InspectionError("no answer"))
+
+        async def sit_out(*_):
+            await asyncio.sleep(0.5)  # Lets a step be registered that is not held back.
+            registered.append({name for _, name in [*recording.resources]})
+
+        before = grown(1)
+        ask = partial(observed.wait_now, plan_of(before, model), reading)
+        current = SimpleNamespace(waits={"etcd": ask})
+        monkeypatch.setattr(known_members, "run", SimpleNamespace(current=lambda: current))
+        monkeypatch.setattr(known_members, "_sit_out", sit_out)
+        monkeypatch.setattr(observed.nodes, "run_agent", agent)
+        record(model, before=before, recording=recording)
+        return registered[0] if registered else None, agent.call_count
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("model", "done", "held"),
+    [
+        (of_members(4), "etcd-4-rollout", "etcd-ready"),
+        (of_members(1, 2, 3, 4, log_level="debug"), "etcd-4-member", "etcd-1-rollout"),
+        (replace(THREE, instances=(MOVED, *THREE.instances[1:])), "", "etcd-1-node"),
+    ],
+)
+def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held):
+    registered, _ = update(model, scope())
+    assert not done or done in registered
+    assert held not in registered
+
+
+def test_without_patroni_no_node_is_asked(update):
+    assert update(of_members(2, 3)) == (None, 0)
