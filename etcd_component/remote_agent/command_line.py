@@ -11,6 +11,7 @@ from importlib import resources
 
 from etcd_component.advice.text import Text
 from etcd_component.remote_agent import agent_file
+from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
 _SUCCESS = re.compile(r"\S.* \[etcd-(node|monitor) [a-z-]+ done\]")
@@ -18,16 +19,11 @@ _SUCCESS = re.compile(r"\S.* \[etcd-(node|monitor) [a-z-]+ done\]")
 DIRECTORY = ".etcd-node"
 """Directory of the agent's file, relative to the login's home: SFTP and commands start there."""
 
-INSTALL_PYTHON = (
-    "install the package python3 (on RHEL, Rocky and Alma 8 python3.12, on SUSE 15 python311)"
-)
-"""The advice for a machine without a usable Python."""
-
 _CHOOSE_PYTHON = (
-    'for minor in "" .15 .14 .13 .12 .11 .10 .9 ""; do python=python3$minor;'
+    f'for minor in "" {MINORS} ""; do python=python3$minor;'
     ' "$python" -ISc "import sys;sys.exit(sys.version_info<(3,9))" 2>/dev/null && break; done'
 )
-"""Shell code that sets `$python`. On RHEL 8, `python3` stays 3.6 when a newer one is installed."""
+"""Shell code that sets `$python`."""
 
 # The braces make the shell read everything first, so an interrupted transfer does nothing.
 _START = """{{

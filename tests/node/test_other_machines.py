@@ -125,7 +125,9 @@ def backup_settings() -> str:
 def test_member_with_the_newest_python_and_openssh(newest: Members, tmp_path: Path) -> None:
     login = login_as_advised(newest, tmp_path)
     claim_over_ssh(newest, login, tmp_path)
-    assert newest.shell(1, "head -n 1 /usr/local/sbin/etcd-node").endswith(f"{MINOR} -ISXutf8")
+    assert f"python{MINOR} " in newest.shell(
+        1, "grep -a -m 1 ^'run_with ' /usr/local/sbin/etcd-node"
+    )
     newest.put_binary(1)
     newest.put_certificate(1)
     newest.put_config(1)

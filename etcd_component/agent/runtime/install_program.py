@@ -1,4 +1,4 @@
-"""Installing the running program, with a shebang line and compiled byte code."""
+"""Installing the running program, with its launcher and compiled byte code."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import sys
 import zipfile
 from pathlib import Path
 
+from etcd_component.agent.runtime import launcher
 from etcd_component.agent.system import importer
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
@@ -33,7 +34,8 @@ def install(path: Path) -> None:
     running = Path(sys.argv[0])
     sent, there = files.read_bytes(running), files.read_bytes(path)
     desired = (_checksum(sent), _MAGIC)
-    if there.startswith(_start(sys.executable)) and _noted(there) == desired and _is_ours(path):
+    has_launcher = there.startswith(launcher.script(sys.executable))
+    if has_launcher and _noted(there) == desired and _is_ours(path):
         return
     try:
         content = installed(sent, sys.executable)
@@ -51,7 +53,7 @@ def installed(sent: bytes, interpreter: str) -> bytes:
     with zipfile.ZipFile(io.BytesIO(sent)) as archive:
         names = [name for name in archive.namelist() if name.endswith(".py")]
         sources = {name: archive.read(name) for name in names}
-    body = _compiled(_start(interpreter), sources)
+    body = _compiled(launcher.script(interpreter), sources)
     comment = f"{_checksum(sent)} {_MAGIC} {hashlib.sha256(body).hexdigest()}"
     return body[:-2] + struct.pack("<H", _COMMENT) + comment.encode()
 
@@ -64,10 +66,6 @@ def installed_sha256(path: Path = PROGRAM) -> str:
 
 def _checksum(content: bytes) -> str:
     return _noted(content)[0] or hashlib.sha256(content).hexdigest()
-
-
-def _start(interpreter: str) -> bytes:
-    return f"#!{interpreter} -ISXutf8\n".encode()
 
 
 def _noted(content: bytes) -> tuple[str, str]:
@@ -92,9 +90,10 @@ def _compiled(start: bytes, sources: dict[str, bytes]) -> bytes:
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_STORED) as archive:
         for name, source in sources.items():
             code = importer.compiled(name, source)
-            # Flags: validated by a hash of the source, which Python does not check.
-            head = importlib.util.MAGIC_NUMBER + struct.pack("<I", 1)
-            byte_code = head + importlib.util.source_hash(source) + marshal.dumps(code)
+            # The flag says that Python does not check the hash of the source. That hash stays zero,
+            # because some Pythons of RHEL cannot compute it in FIPS mode.
+            head = importlib.util.MAGIC_NUMBER + struct.pack("<IQ", 1, 0)
+            byte_code = head + marshal.dumps(code)
             for entry, content in ((name, source), (f"{name}c", byte_code)):
                 archive.writestr(zipfile.ZipInfo(entry), content)
     return packed.getvalue()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import importlib.util
 import io
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.runtime import install_program
+from etcd_component.agent.runtime import install_program, launcher
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -110,7 +111,7 @@ def test_agent_is_reinstalled_only_when_mode_or_interpreter_differ(
     # Another interpreter needs other byte code.
     monkeypatch.setattr(sys, "executable", "/usr/bin/other")
     install_program.install(installed)
-    assert installed.read_bytes().startswith(b"#!/usr/bin/other -ISXutf8\n")
+    assert installed.read_bytes().startswith(launcher.script("/usr/bin/other"))
 
 
 def test_damaged_upload_does_not_replace_the_program(installed, tmp_path, monkeypatch):
@@ -118,3 +119,12 @@ def test_damaged_upload_does_not_replace_the_program(installed, tmp_path, monkey
     with pytest.raises(Refusal, match="is not the program as it was packed"):
         _install(SMALL[:40], tmp_path, monkeypatch)
     assert installed.read_bytes() == before
+
+
+def test_byte_code_is_installed_and_used_in_fips_mode(tmp_path, monkeypatch):
+    def source_hash(_):
+        raise ImportError("hash-based PYC validation is not available in FIPS mode")
+
+    monkeypatch.setattr(importlib.util, "source_hash", source_hash)
+    program = _install(_packed("print(__file__)"), tmp_path, monkeypatch)
+    assert subprocess.check_output([program], text=True) == f"{program}/__main__.pyc\n"

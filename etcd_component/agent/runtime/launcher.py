@@ -1,0 +1,59 @@
+"""The shell script at the start of the installed program, which finds a Python at each run.
+
+An upgrade of the system may remove or break the Python that installed the program. The script is
+part of the program's file, so units and fapolicyd's rules need no other path.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import process
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+# A Python that was built by hand may still start after its OpenSSL is gone.
+_TRIAL = "import sys,_ssl;sys.exit(sys.version_info<(3,9))"
+
+# Without the dash, every release would take the monitor's program for that of release 0.1.
+_SCRIPT = """\
+#!/bin/sh -
+run_with() {{
+  [ -x "$1" ] && "$1" -ISc '{trial}' 2>/dev/null || return
+  python=$1
+  shift
+  exec "$python" -ISXutf8 "$0" "$@"
+}}
+run_with {preferred} "$@"
+for minor in "" {minors}; do
+  for directory in {directories}; do
+    run_with "$directory/python3$minor" "$@"
+  done
+done
+echo "${{0##*/}}: this machine has no working Python 3.9 or newer; {install}" >&2
+exit 127
+"""
+
+
+def script(preferred: str) -> bytes:
+    """Return the script. It tries `preferred` first, because the byte code is for that Python."""
+    return _SCRIPT.format(
+        trial=_TRIAL,
+        preferred=shlex.quote(preferred),
+        minors=MINORS,
+        directories=shlex.join(paths.SEARCH_PATH.split(":")),
+        install=INSTALL_PYTHON,
+    ).encode()
+
+
+def lost_python(program: Path) -> str:
+    """Return the one Python that a program of release 0.2 to 0.6 uses, if it no longer works."""
+    named = re.match(rb"#!(/\S+) -ISXutf8\n", files.read_bytes(program))
+    python = named[1].decode(errors="replace") if named else ""
+    return python if python and process.run(python, "-ISc", _TRIAL).status else ""

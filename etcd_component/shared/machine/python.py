@@ -1,0 +1,9 @@
+"""The Pythons that can run the agent."""
+
+MINORS = ".15 .14 .13 .12 .11 .10 .9"
+"""These suffixes are tried after `python3`, which stays 3.6 on RHEL 8 beside a newer one."""
+
+INSTALL_PYTHON = (
+    "install the package python3 (on RHEL, Rocky and Alma 8 python3.12, on SUSE 15 python311)"
+)
+"""The advice for a machine without a usable Python."""
