@@ -28,8 +28,13 @@ def compared(
     troubles, news, same = [], [], dict.fromkeys((_SAME, _SAME_PRIMARY), 0)
     for old in (each for each in before.scopes if each.servers):
         new = after.scope(old.prefix) or Scope(old.prefix)
-        if trouble := _trouble(old, new, has_stopped=old.prefix in stopped):
+        if before.is_stale and not new.leading:
+            troubles.append(f"PostgreSQL cluster {old.name} has no leader.")
+        elif trouble := _trouble(old, new, has_stopped=old.prefix in stopped):
             troubles.append(f"PostgreSQL cluster {old.name} {trouble}.")
+        elif before.is_stale:
+            unknown = "which one it had before is unknown"
+            news.append(f"PostgreSQL cluster {old.name} has the primary {new.leader}; {unknown}.")
         elif change := _change(old, new):
             news.append(f"PostgreSQL cluster {old.name} {change}.")
         else:
@@ -38,6 +43,8 @@ def compared(
     if more := len(troubles) + len(news) - len(lines):
         lines.append(f"{_clusters_have(more)} a change or a problem, too.")
     lines += (f"{_clusters_have(count)} {what}." for what, count in same.items() if count)
+    if before.skipped:
+        lines.append(f"Other PostgreSQL clusters may exist: {before.doubt}.")
     if troubles:
         lines.append(_ADVICE)
     return f"Cluster {cluster}: " + "\n  ".join(lines), bool(troubles)
@@ -71,8 +78,8 @@ def protection(plan: ClusterPlan, before: Reading, joined: float, now: float) ->
 def uncompared(plan: ClusterPlan, before: Reading) -> str:
     """Return the closing words of an update that saw no member of Patroni, but may concern one."""
     is_declared = any(each.kind == PATRONI for each in plan.cluster.settings.clients)
-    may_end_outage = plan.restore or (before.error and plan.previous.is_formed)
-    if not (may_end_outage and (is_declared or before.scopes)):
+    may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
+    if not (may_end_outage and (is_declared or before.scopes or before.skipped)):
         return ""
     return (
         f"Cluster {plan.cluster.name}: run `etcd-cluster status` to see whether PostgreSQL has a"
@@ -130,10 +137,16 @@ def _clusters_have(count: int) -> str:
 
 def destroyed(cluster: str, reading: Reading) -> str:
     """Say what the destroy of a cluster does to PostgreSQL; empty if no Patroni uses it."""
-    if reading.error:
-        return f"whether Patroni uses cluster {cluster} is unknown: {reading.error}"
     names = live_names(reading.scopes)
-    return names and (
+    if not names:
+        return (
+            reading.doubt and f"whether Patroni uses cluster {cluster} is unknown: {reading.doubt}"
+        )
+    if reading.is_stale:
+        names += ", to judge by keys that may be outdated"
+    elif reading.skipped:
+        names += f", and perhaps others: {reading.doubt}"
+    return (
         f"cluster {cluster} serves {names}. Without etcd, Patroni cannot fail over, and demotes its"
         " primary unless it is paused or in failsafe mode"
     )

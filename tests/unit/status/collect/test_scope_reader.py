@@ -2,9 +2,10 @@
 
 import pytest
 
+from etcd_component.shared.patroni.scope import Reading, Scope
 from etcd_component.status.collect import members
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
-from etcd_component.status.collect.scopes import ScopeReader
+from etcd_component.status.collect.scopes import ScopeReader, without_kubernetes
 from tests.unit.agent.https_server import ERROR, OK, Server
 
 
@@ -43,3 +44,12 @@ def test_the_error_has_the_answer_of_etcd_and_the_next_reading_tries_again(serve
     with reader(servers) as scopes:
         assert "no leader" in scopes.read(()).error
         assert not scopes.read(()).error
+
+
+def test_only_a_declared_kubernetes_without_patroni_is_skipped_in_silence():
+    def skipped(kinds, *scopes):
+        cluster = DesiredCluster("etcd", (), "", "", "", (), client_kinds=frozenset(kinds))
+        return without_kubernetes(Reading(scopes, skipped=("/a/", "/registry/")), cluster).skipped
+
+    assert skipped(["kubernetes"]) == ("/a/",)
+    assert skipped(["kubernetes"], Scope("/pg/main/")) == skipped([]) == ("/a/", "/registry/")

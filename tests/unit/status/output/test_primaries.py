@@ -111,3 +111,23 @@ def test_it_waits_for_a_renewal_after_the_last_change(
 
     _, stopped = renewals.awaited(read, Reading((scope(leader_before),)))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)
+
+
+@pytest.mark.parametrize(
+    ("leader", "words"),
+    [("a", "primary a; which one it had"), ("b", "primary b; which one"), ("", "has no leader")],
+)
+def test_stale_keys_do_not_name_the_former_primary(leader, words):
+    before = Reading((scope(),), is_stale=True)
+    text, is_warning = compared("etcd", before, Reading((scope(leader),)), ())
+    assert words in text
+    assert is_warning == (not leader)
+
+
+def test_an_update_and_a_destroy_say_what_they_have_not_seen():
+    part, nothing = Reading((scope(),), skipped=("/app/",)), Reading(skipped=("/app/",))
+    assert "below /app/" in compared("etcd", part, part, ())[0]
+    assert all("below /app/" in destroyed("etcd", each) for each in (part, nothing))
+    assert uncompared(plan_of(state_after(recorded(cluster(3))), cluster(3)), nothing)
+    assert "is unknown" in destroyed("etcd", Reading(is_stale=True))
+    assert "may be outdated" in destroyed("etcd", Reading((scope(),), is_stale=True))
