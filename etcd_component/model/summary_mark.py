@@ -12,7 +12,12 @@ ALL_MARKS: Final = "2"
 MARK: Final = "[summary] "
 """The message says what an update will do or has done."""
 ON_SUCCESS: Final = " [on success] "
-"""The rest of a summary replaces it if the update succeeds, which the program never learns."""
+"""The rest replaces the message if the update succeeds, which the program never learns.
+
+In a note or a warning, that rest is what the reader still has to do. It may be empty.
+"""
+STEPS_VARIABLE: Final = "ETCD_MARK_STEPS"
+"""`etcd-cluster` sets this too. Up to release 0.6, it takes `ON_SUCCESS` only in a summary."""
 MINOR: Final = "[minor] "
 """The warning asks for no step after this update, so the closing lines do not repeat it."""
 URGENT: Final = "[urgent] "

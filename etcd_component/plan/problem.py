@@ -22,6 +22,9 @@ class Problem:
     is_warning: bool = False
     is_minor: bool = False
     """Every run has this warning, so the closing lines of an update do not repeat it."""
+    afterwards: str | None = None
+    """This replaces a warning at the end of an update that went well. It is empty if that settles
+    the warning, and None if all of it still holds."""
     separator: str = "; "
     """The message has this between the text and the remedy."""
 

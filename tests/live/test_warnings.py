@@ -98,7 +98,7 @@ def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect
 
     stack.edit(etcd_roles={"a": READ})
     text = at_the_end(stack, f"{CLI} up --yes --skip-preview")
-    above, closing = text.split("Notes above:")
+    above, closing = text.split("Warnings above:")
     for part in above, closing:
         assert part.count("unmanaged: user stranger") == part.count("role b was removed from") == 1
     assert "role c" not in text

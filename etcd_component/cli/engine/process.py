@@ -38,6 +38,7 @@ def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) ->
         # It stands for `--yes`, which Pulumi refuses in the preview of a destroy.
         "PULUMI_SKIP_CONFIRMATIONS": "false",
         summary_mark.VARIABLE: summary_mark.ALL_MARKS,
+        summary_mark.STEPS_VARIABLE: "1",
     }
     return _run(words, read_event, read_error, **variables)
 

@@ -225,7 +225,7 @@ class Report:
 
     def _closing(self, status: int) -> Iterator[str]:
         counts = [] if status else [changes.counted(self._counts, is_preview=self._is_preview)]
-        yield " ".join([*counts, self._messages.count_of_notes()]).strip()
+        yield " ".join([*counts, self._messages.count_of_omitted(has_succeeded=not status)]).strip()
         if status and self._restarted:
             yield f"Before the update stopped, {join_words(self._restarted)} restarted."
         if self._removed:

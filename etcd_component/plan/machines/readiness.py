@@ -69,7 +69,9 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Pr
         if old and new and new.host_key and not old.host_key:
             key = f"{new.host_key.split()[0]} {key_format.fingerprint(new.host_key)}"
             place = f"first use of {new.host} port {new.port}"
-            yield Problem(place, f"its host key is {key}; {outcome}", is_warning=True)
+            yield Problem(
+                place, f"its host key is {key}; {outcome}", is_warning=True, afterwards=""
+            )
 
 
 def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:

@@ -45,6 +45,7 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
                 " is gone then",
                 by_hand(Action.DECIDE, advice),
                 is_warning=True,
+                afterwards="",
                 separator=". ",
             )
 

@@ -25,4 +25,4 @@ def in_the_way(stack: StackPlan) -> Iterator[Problem]:
             " beside it (see `etcd-cluster help move-patroni`)",
             inspect=Command(f"etcd-cluster inspect {hosts}"),
         )
-        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
+        yield Problem(plan.place, text, remedy, is_warning=True, afterwards="", separator=". ")

@@ -9,9 +9,9 @@ from etcd_component.model import summary_mark
 from etcd_component.shared.io.printable import printable_message
 
 
-def info(text: str) -> None:
-    """Show a message."""
-    pulumi.info(printable_message(text))
+def info(text: str, *, afterwards: str | None = None) -> None:
+    """Show a message. An update closes with `afterwards`, the steps that it leaves."""
+    pulumi.info(printable_message(text + _marked_steps(afterwards)))
 
 
 def progress(text: str) -> None:
@@ -19,9 +19,19 @@ def progress(text: str) -> None:
     pulumi.info(printable_message(text), ephemeral=True)
 
 
-def warn(text: str, mark: str = "") -> None:
-    """Show a warning. A mark of `summary_mark` says that it is minor or urgent."""
+def warn(text: str, mark: str = "", *, afterwards: str | None = None) -> None:
+    """Show a warning. A mark of `summary_mark` says that it is minor or urgent.
+
+    The closing lines repeat it. If the update has gone well, `afterwards` replaces it there.
+    """
+    text += _marked_steps(afterwards)
     pulumi.warn(printable_message(mark + text if _takes_all_marks() else text))
+
+
+def _marked_steps(afterwards: str | None) -> str:
+    if afterwards is None or not os.environ.get(summary_mark.STEPS_VARIABLE):
+        return ""
+    return summary_mark.ON_SUCCESS + afterwards
 
 
 def summary(text: str, *, is_warning: bool = False, on_success: str = "") -> None:

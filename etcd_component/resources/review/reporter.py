@@ -44,7 +44,8 @@ class Reporter:
     def warn(self, *messages: str | Problem) -> None:
         """Show each message as a warning."""
         for each in messages:
-            display.warn(self.words(str(each)))
+            left = each.afterwards if isinstance(each, Problem) else None
+            display.warn(self.words(str(each)), afterwards=left and self.words(left))
 
     def warn_minor(self, *messages: str | Problem) -> None:
         """Show warnings that announce a change, or that every run has until an edit ends them."""

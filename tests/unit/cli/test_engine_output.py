@@ -111,7 +111,7 @@ def test_an_update_closes_with_its_summaries_and_warnings_and_counts_the_rest(pr
         said(f"{summary_mark.MARK}The same primary."),
         is_preview=False,
     )
-    above, _, closing = text.partition("Notes above: 2.\n\n")
+    above, _, closing = text.partition("Warnings above: 1.\n\n")
     assert "warning: no backups\n" in above
     assert "a detail\n" in above
     assert closing == (

@@ -43,7 +43,7 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(phases.UpdateReview, "_ask_machines", lambda _, plan: plan)
-    monkeypatch.setattr(display, "warn", lambda text, *_: warnings.append(text))
+    monkeypatch.setattr(display, "warn", lambda text, *_, **__: warnings.append(text))
 
     def perform(answer):
         monkeypatch.setattr(nodes, "inspect", lambda *_: answer)

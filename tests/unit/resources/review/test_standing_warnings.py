@@ -19,7 +19,7 @@ CLIENTS = tuple(
 @pytest.mark.parametrize("is_restoring", [False, True])
 def test_the_advice_to_upgrade_waits_until_a_restore_is_over(monkeypatch, is_restoring):
     shown = []
-    monkeypatch.setattr(display, "warn", lambda text, *_: shown.append(text))
+    monkeypatch.setattr(display, "warn", lambda text, *_, **__: shown.append(text))
     restored = cluster(3, clients=CLIENTS, restore=Restore(1, file="a"))
     before = cluster(3, clients=CLIENTS) if is_restoring else restored
     plan = stack_plan_of(state_after(recorded(before)), restored)
