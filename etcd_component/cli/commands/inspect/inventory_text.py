@@ -92,6 +92,12 @@ def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
     if cluster.other_roles:
         names = ", ".join(map(json.dumps, cluster.other_roles))
         yield f"These roles stay as they are, since an inventory cannot express them: {names}."
+    yield from _backup_notes(cluster)
+
+
+def _backup_notes(cluster: Description) -> Iterator[str]:
+    if "etcd_backup" not in cluster.vars:
+        yield "This takes no backups. Once the cluster is adopted, add etcd_backup: true."
     if cluster.targets:
         yield (
             "Backups also go to these targets. Add them to etcd_backup, each with its secret, or"

@@ -56,6 +56,7 @@ def test_host_names_one_certificate_and_all_addresses():
     ]
     assert text.count("etcd_data") == text.count("etcd_listen_address") == 1
     assert "Authentication is off" in text
+    assert "# This takes no backups." in text
 
 
 def test_each_member_keeps_its_own_data_directory():
