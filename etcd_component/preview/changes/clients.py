@@ -16,6 +16,8 @@ class Notice:
 
     need: table.Need
     text: str
+    afterwards: str
+    """The text without the steps before the update; empty if it has no others."""
 
 
 def notices(plan: ClusterPlan, *, is_preview: bool, is_judged: bool = False) -> Iterator[Notice]:
@@ -32,25 +34,25 @@ def notices(plan: ClusterPlan, *, is_preview: bool, is_judged: bool = False) -> 
         before = need.before if is_preview or (may_demote and not is_judged) else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
-        lines = [
-            *_lines("Before the update", before, kinds),
-            *_lines("After the update", need.afterwards, kinds),
-        ]
-        if not lines:
+        earlier = [*_lines("Before the update", before, kinds)]
+        later = [*_lines("After the update", need.afterwards, kinds)]
+        if not (earlier or later):
             continue
+        hints = []
         if need.changes_files and each.clients:
             names = join_words(each.clients)
-            lines.append(f"  `etcd-cluster client STACK NAME DIR` writes the files of {names}.")
+            hints.append(f"  `etcd-cluster client STACK NAME DIR` writes the files of {names}.")
         if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
             count = plan.cluster.settings.snapshot_count + 1
-            lines.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
+            hints.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
         head = Text(
             "Clients of cluster {name}: {edit}{users}.",
             name=plan.cluster.name,
             edit=need.edit,
             users=f" ({join_words(each.users)})" if each.users else "",
         )
-        yield Notice(need, join("\n", [head, *lines]))
+        afterwards = join("\n", [head, *later, *hints]) if later else ""
+        yield Notice(need, join("\n", [head, *earlier, *later, *hints]), afterwards)
 
 
 def connection_resets(plan: ClusterPlan, seen: PatroniView | None) -> str:

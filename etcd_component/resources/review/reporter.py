@@ -134,10 +134,11 @@ class Reporter:
         for plan in stack.clusters:
             is_judged = demotions.is_judged(stack, plan)
             for notice in notices(plan, is_preview=stack.run.is_preview, is_judged=is_judged):
+                text, left = self.words(notice.text), self.words(notice.afterwards)
                 if notice.need.interrupts:
-                    display.warn(self.words(notice.text), summary_mark.URGENT)
+                    display.warn(text, summary_mark.URGENT, afterwards=left)
                 else:
-                    self.info(notice.text)
+                    display.info(text, afterwards=left)
             if resets := connection_resets(plan, stack.observed.patroni.get(plan.cluster.name)):
                 self.info(resets)
 
