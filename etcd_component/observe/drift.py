@@ -18,6 +18,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes, relay
 from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.collect.witnesses import witnesses
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members
 
@@ -122,9 +123,10 @@ class DriftObserver:
             # This observation counts if the nodes take too long.
             self._observations[cluster.name] = Observation(cluster, direct, status, {}, 0)
             if relays := {
-                member.client_url: self._relays[member.name]
+                member.client_url: self._relays[node]
                 for member in cluster.members
-                if not direct[member.client_url].reached and self._runs_etcd(member.name)
+                if not direct[member.client_url].reached
+                and (node := self._way_to(member.name, cluster))
             }:
                 self._deadline = max(self._deadline, time.monotonic() + _RELAY_SECONDS)
                 seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, direct)
@@ -134,12 +136,16 @@ class DriftObserver:
         except OSError as error:
             self.problem = error.strerror or str(error)
 
-    def _runs_etcd(self, name: str) -> bool:
-        """Whether the node of an instance says so, once it is inspected."""
+    def _way_to(self, name: str, cluster: DesiredCluster) -> str:
+        """Return the instance whose node can reach a member, if any: its own, or else a peer."""
         if name in self._node_threads:
             self._wait_for(self._node_threads[name])
-        facts = self._facts.get(name)
-        return isinstance(facts, Facts) and facts.unit == "active"
+        if isinstance(facts := self._facts.get(name), Facts):
+            return name if facts.unit == "active" else ""
+        for peer in cluster.members:
+            if peer.name in self._node_threads:
+                self._wait_for(self._node_threads[peer.name])
+        return next(iter(witnesses(name, dict(self._facts))), "")
 
 
 def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thread:

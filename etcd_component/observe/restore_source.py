@@ -143,7 +143,7 @@ def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
         f"{answer.instance}: " + answer.failure
         if isinstance(answer.failure, Failure) and answer.failure.remedy
         else Text(
-            "{instance} must answer, or be marked {etcd_lost}: {failure}",
+            "{instance} must answer, or be marked {etcd_lost} if it is gone for good: {failure}",
             instance=answer.instance,
             failure=answer.failure,
         )

@@ -10,7 +10,7 @@ from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.status.findings.members import NOT_HEALTHY
-from etcd_component.status.findings.no_answer import NOT_INSPECTED
+from etcd_component.status.findings.no_answer import NOT_INSPECTED, SSH_LIMIT
 from etcd_component.status.results import Finding, Report
 
 _MAX_FINDINGS = 12
@@ -47,6 +47,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
         if len(findings) > _MAX_FINDINGS:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
         yield join("\n", lines)
+    yield from _ssh_limits(report)
     for loss in split_brain.losses(report.sides, plan):
         yield f"cluster {report.cluster.name}: {loss}"
     if reached:
@@ -56,6 +57,11 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
                 name=report.cluster.name,
                 reason=reason,
             )
+
+
+def _ssh_limits(report: Report) -> Iterator[str]:
+    if limits := [finding for finding in report.findings if finding.type is SSH_LIMIT]:
+        yield replace(limits[0], member=", ".join(each.member for each in limits)).line
 
 
 def _is_drift(finding: Finding, *, reached: bool) -> bool:

@@ -32,8 +32,8 @@ _Stream = BinaryIO | socket.socket | int
 _STARTED = "etcd-command-begins"
 """Printed before each command. It ends the output of start files, and proves the login."""
 _WENT_AWAY = (
-    "the machine went away during the command: it lost power, was restarted, or was cut off; bring"
-    " it back and repeat the command"
+    "the machine went away during the command, or only the connection did; `etcd-cluster status`"
+    " shows which. Repeat the command once the login works"
 )
 _STALLED = "; the login worked, so the machine is too slow, or went away during the command"
 

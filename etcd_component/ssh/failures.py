@@ -13,6 +13,7 @@ RELOGIN = Command("etcd-cluster relogin")
 
 _DENIED = re.compile(r"^.*(Permission denied \(|Too many authentication failures).*", re.MULTILINE)
 _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
+_REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
 _NO_SUDO = re.compile(
     r"^.*(sudo: (command )?not found|(not found|unknown command):? .?sudo\b).*",
@@ -74,6 +75,22 @@ NOT_ROOT = failure(
 )
 
 
+def open_port(port: int) -> str:
+    """Return what to do about the SSH port of a machine that runs, but cannot be reached."""
+    return (
+        "check its sshd, its firewall and the route to it. If it has `ufw limit`, which rejects the"
+        " sixth connection within 30 s, run `ufw prepend allow proto tcp from ADDRESS to any port"
+        f" {port}` there, with the address that your logins come from"
+    )
+
+
+def with_hint(log: str) -> str:
+    """Add to an error of `ssh` what else rejects connections than a machine that is down."""
+    if not _REJECTED.search(log):
+        return log
+    return f"{log} (a stopped sshd or a firewall, such as `ufw limit`, can cause that)"
+
+
 def of_login(login: Login, log: str) -> Failure | None:
     """Why `ssh` did not log in, from its log; None if the machine may be down."""
     if "Host key verification failed" in log:
@@ -85,7 +102,10 @@ def of_login(login: Login, log: str) -> Failure | None:
         return failure(problem, _other_key(bastion or login), Kind.DENIED, at_bastion=bool(bastion))
     # Only the connection to the bastion is made from here.
     if login.bastion and (failed := _NO_CONNECTION.search(log)):
-        words = f"start the bastion {login.bastion.host}; if it runs, check its address and port"
+        words = (
+            f"start the bastion {login.bastion.host} if it is off; otherwise check its address and"
+            f" port, and {open_port(login.bastion.port)}"
+        )
         problem = f"the bastion does not answer: {failed[0].strip()}"
         return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
     if not log.strip():

@@ -10,6 +10,7 @@ from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
+from etcd_component.status.collect.witnesses import witnesses
 from etcd_component.status.findings.backups import newest_backups
 from etcd_component.status.findings.causes import diagnosed
 from etcd_component.status.findings.links import unreliable_voters
@@ -81,6 +82,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
             None if sides else _lag(status, leader),
             is_unlisted=listed is not None and entry is None,
             ssh_failure=answer if isinstance(answer, Failure) else None,
+            reached_by=witnesses(name, observation.facts),
         )
 
     unmatched = list(listed or ())

@@ -160,6 +160,8 @@ class Row:
     """The probes show a fault that affects the member, such as a cut in the network."""
     ssh_failure: Failure | None = None
     """This failure prevented the node's inspection. It is None if the machine may be down."""
+    reached_by: tuple[str, ...] = ()
+    """The nodes of these instances can connect to the member."""
 
     @property
     def name(self) -> str:
@@ -237,7 +239,7 @@ class Row:
         if self.facts:
             return self.facts.unit == "active"
         if self.observed.was_queried:
-            return self.observed.reached
+            return self.observed.reached or bool(self.reached_by)
         # Without a login, an unmanaged member is not queried, so nothing shows that it is down.
         return not self.observed.never_started
 

@@ -26,6 +26,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes, relay, scopes, stored_scopes
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.members import ClusterStatus, Dial
+from etcd_component.status.collect.witnesses import witnesses
 from etcd_component.status.postgres import with_postgres
 from etcd_component.status.results import Observation, Report
 
@@ -76,6 +77,12 @@ def _inspect_cluster(
         read = partial(reader.read, hints=scopes.hints(cluster))
         statuses, cluster_status = query_members(cluster, tls, tunnels, read_scopes=read)
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
+    if detours := _through_peers(cluster, statuses, facts, tunnels):
+        # Those that answer are asked again, so that the positions in their logs compare.
+        silent = {url: each for url, each in statuses.items() if not each.reached}
+        statuses, cluster_status = query_members(
+            cluster, tls, tunnels | detours, known=silent, read_scopes=read
+        )
     # Former members have no login, so they are reached through a node if the members were.
     urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]
     dial = next((tunnels[url] for url in urls if statuses[url].via_node), connection.dial)
@@ -85,6 +92,22 @@ def _inspect_cluster(
     )
     report = analyze(seen)
     return with_postgres(report, seen, _scopes(seen, has_quorum=report.has_quorum), stack)
+
+
+def _through_peers(
+    cluster: DesiredCluster,
+    statuses: Mapping[str, ObservedMember],
+    facts: Mapping[str, Facts | str],
+    tunnels: Mapping[str, Dial],
+) -> dict[str, Dial]:
+    """Return a peer's tunnel for each member whose machine only its peers reach, by client URL."""
+    urls = {member.name: member.client_url for member in cluster.members}
+    return {
+        url: tunnels[urls[peers[0]]]
+        for name, url in urls.items()
+        if not (statuses[url].reached or isinstance(facts.get(name), Facts))
+        if (peers := witnesses(name, facts))
+    }
 
 
 def _scopes(seen: Observation, *, has_quorum: bool) -> Reading:

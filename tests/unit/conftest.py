@@ -18,6 +18,7 @@ from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.io import output
+from etcd_component.status.collect import signs_of_life
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
 from tests.unit.loading import load_clusters
 
@@ -43,6 +44,12 @@ def no_probes(monkeypatch):
     real = survey.PROBES
     monkeypatch.setattr(survey, "PROBES", {})
     return real
+
+
+@pytest.fixture(autouse=True)
+def no_signs_of_life(monkeypatch):
+    """The search for them would connect to the made-up addresses of the tests."""
+    monkeypatch.setattr(signs_of_life, "of_machine", lambda *_: "")
 
 
 @pytest.fixture(autouse=True)

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.preflight.subject import Subject
 
-_SSH = 22
-
 
 class _Caller(NamedTuple):
     """Says who needs which TCP ports of this machine."""
@@ -55,14 +53,8 @@ def metrics_port(url: str, port: int) -> Iterator[Remark]:
 
 def ssh_limit(_subject: Subject) -> Iterator[Remark]:
     """Warn of a rate limit for SSH: Pulumi's command provider logs in once for each step."""
-    # The first matching rule counts, so an earlier `allow` is taken as the exception.
-    first = next((rule.action for rule in ufw.rules(_SSH) if rule.action in {"allow", "limit"}), "")
-    if first == "limit" and ufw.is_on():
-        yield Remark(
-            "`ufw limit` rejects the sixth SSH connection within 30 s, and an update needs more."
-            " Exempt the machine that runs Pulumi: `ufw prepend allow proto tcp from ADDRESS to"
-            f" any port {_SSH}`"
-        )
+    if warning := ufw.ssh_limit():
+        yield Remark(warning)
 
 
 def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[Remark]:

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 ETC = Path("/etc")
+_SSH = 22
 _ANYWHERE = ("0.0.0.0/0", "::/0")
 _RULE = re.compile(
     r"^### tuple ### (allow|deny|reject|limit)\S* (?:tcp|any) (\S+) (\S+) any (\S+)(?: \S+ \S+)?"
@@ -55,6 +56,19 @@ def rules(port: int) -> list[Rule]:
     text = "\n".join(files.read_text(ETC / "ufw" / name) for name in ("user.rules", "user6.rules"))
     found = (Rule(*fields) for fields in _RULE.findall(text))
     return [rule for rule in found if rule.ports == "any" or covers(rule.ports, port)]
+
+
+def ssh_limit() -> str:
+    """Return a warning if ufw limits the rate of SSH connections, and otherwise nothing."""
+    # The first matching rule counts, so an earlier `allow` is taken as the exception.
+    actions = [rule.action for rule in rules(_SSH)] if is_on() else []
+    if next((each for each in actions if each in {"allow", "limit"}), "") != "limit":
+        return ""
+    return (
+        "`ufw limit` rejects the sixth SSH connection within 30 s, and an update needs more."
+        " Exempt the machine that runs Pulumi: `ufw prepend allow proto tcp from ADDRESS to"
+        f" any port {_SSH}`"
+    )
 
 
 def block(origin: Origin, ports: Sequence[int]) -> Block | None:

@@ -30,7 +30,7 @@ from etcd_component.agent.member import (
     start,
 )
 from etcd_component.agent.pki import pigsty_paths
-from etcd_component.agent.preflight import leftovers
+from etcd_component.agent.preflight import leftovers, ufw
 from etcd_component.agent.probes import crash, data_disk, rejections, runner, survey
 from etcd_component.agent.probes.target import Target
 from etcd_component.agent.report import adoption, exporter
@@ -135,6 +135,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
         adoption=state.adoption.stage if state.adoption else "",
         configuration=without_membership(files.read_text(paths.configuration)),
         settings=files.read_text(paths.settings),
+        ssh_limit=ufw.ssh_limit(),
         unit_file=files.read_text(paths.unit_file),
         ca=files.sha256_of(paths.pki / "ca.crt"),
         certificate=files.sha256_of(paths.pki / "server.crt"),

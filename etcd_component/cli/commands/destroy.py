@@ -17,7 +17,13 @@ from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import dependent_units, hand_backs, installed_instances, logins, scopes
+from etcd_component.observe import (
+    dependent_units,
+    hand_backs,
+    installed_instances,
+    logins,
+    scopes,
+)
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import from_0_1
 from etcd_component.preview.dependent_units import warnings
@@ -26,12 +32,13 @@ from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.ssh import Login
+from etcd_component.ssh import Login, failures
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.editing import Uninstall
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.status.collect import signs_of_life
 from etcd_component.status.output import primaries
 
 
@@ -96,6 +103,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key. If a machine has a new"
             " address, run `pulumi up` with that address. Then repeat this."
         )
+        _say_what_runs(previous, uninstalls, failed)
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
@@ -103,7 +111,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         terminal.say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
-    status = _destroy(stack, uninstalls, failed, question, flags)
+    status = _destroy(stack, previous, uninstalls, failed, question, flags)
     if status == 0 and failed:
         terminal.say(
             "", "Everything else was destroyed. When these machines are back, run there as root:"
@@ -135,6 +143,7 @@ def _stops_members(record: ClusterRecord, handed_back: Mapping[str, bool]) -> bo
 
 def _destroy(
     stack: str,
+    previous: StackRecord,
     uninstalls: Sequence[Uninstall],
     skipped: Collection[str],
     question: str,
@@ -150,20 +159,44 @@ def _destroy(
             editing.skip_uninstalls(stack, ())
     if status:
         tried = [each for each in uninstalls if each.owner not in skipped]
-        _say_what_went_away(stack, tried, began)
+        _say_what_went_away(stack, previous, tried, began)
     return status
 
 
-def _say_what_went_away(stack: str, uninstalls: Sequence[Uninstall], since: float) -> None:
+def _say_what_runs(
+    previous: StackRecord, uninstalls: Sequence[Uninstall], failed: Mapping[str, tuple[str, str]]
+) -> None:
+    """Name the machines that only seem to be down, before the user agrees to skip them."""
+    silent = {name for name, (_, reason) in failed.items() if not failures.kind_of(reason)}
+    ports = {each.login.host: each.login.port for each in uninstalls if each.owner in silent}
+    signs = for_each(partial(signs_of_life.of_machine, previous), [*ports])
+    for (host, port), sign in zip(ports.items(), signs, strict=True):
+        if sign:
+            terminal.say(
+                f"The machine {host} runs ({sign}), and would keep its etcd and its data if it were"
+                f" skipped. Fix: {failures.open_port(port)}."
+            )
+
+
+def _say_what_went_away(
+    stack: str, previous: StackRecord, uninstalls: Sequence[Uninstall], since: float
+) -> None:
     """A destroy runs no program, which would explain the plugin's error."""
     machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
     gone = for_each(lambda login: logins.went_away(login, since), machines.values())
     for login, is_gone in zip(machines.values(), gone, strict=True):
-        if is_gone:
+        if not is_gone:
+            continue
+        mend = f"{failures.open_port(login.port)}. Then run `etcd-cluster destroy {stack}` again"
+        if sign := signs_of_life.of_machine(previous, login.host):
             terminal.say(
-                f"The machine {login.host} went away during the destroy: it lost power, was"
-                " restarted, or was cut off. Fix: bring it back and run"
-                f" `etcd-cluster destroy {stack}` again. If it is gone for good, add"
+                f"The machine {login.host} runs ({sign}), but SSH failed during the destroy."
+                f" Fix: {mend}."
+            )
+        else:
+            terminal.say(
+                f"The machine {login.host} went away during the destroy, or only its SSH port did."
+                f" Fix: start it if it is off; otherwise {mend}. Only if it is gone for good, add"
                 " --skip-unreachable."
             )
 

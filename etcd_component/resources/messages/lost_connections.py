@@ -4,29 +4,38 @@ The engine ends a program after a failed step, so only an error hook can add to 
 destroy runs no program; the engine then ignores the hook that the state names.
 """
 
-from collections.abc import Mapping
-from functools import partial
+from collections.abc import Callable, Mapping
+from functools import cache, partial
 
 import pulumi
 
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
+from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.plugin_errors import explanation
+from etcd_component.status.collect import signs_of_life
 
 
-def explained(name: str, address: str) -> pulumi.ResourceOptions:
-    """The options of the step `name`, which connects to the machine with this address."""
+def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
+    """The options of the step `name`, which connects to the machine with this address and port."""
     if not run.can_hook():
         return pulumi.ResourceOptions()
     current = run.current()
-    current.machines[name] = address
+    current.machines[name] = address, port
     if current.error_hook is None:
-        current.error_hook = pulumi.ErrorHook("etcd-ssh", partial(_report, current.machines))
+        sign_of_life = cache(partial(signs_of_life.of_machine, current.previous))
+        report = partial(_report, current.machines, sign_of_life)
+        current.error_hook = pulumi.ErrorHook("etcd-ssh", report)
     return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[current.error_hook]))
 
 
-def _report(machines: Mapping[str, str], failed: pulumi.ErrorHookArgs) -> bool:
+def _report(
+    machines: Mapping[str, tuple[str, int]],
+    sign_of_life: Callable[[str], str],
+    failed: pulumi.ErrorHookArgs,
+) -> bool:
     # A step that is deleted was not registered in this run.
-    if text := explanation(failed.name, machines.get(failed.name, ""), failed.errors[0]):
+    address, port = machines.get(failed.name, ("", DEFAULT_PORT))
+    if text := explanation(failed.name, address, port, failed.errors[0], sign_of_life):
         display.warn(text)
     return False  # No retry.

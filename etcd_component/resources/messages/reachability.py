@@ -17,20 +17,16 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
-from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.messages import display
-from etcd_component.ssh import client
-from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status.collect import relay
+from etcd_component.status.collect import signs_of_life
 
 _SECONDS = 1.0
 """Timeout of a connection."""
-_LOGIN_SECONDS = 2
 
 
 def report(
@@ -85,7 +81,7 @@ def silent(cluster: Cluster) -> dict[str, str]:
     """A warning for each instance that does not answer, by name.
 
     If none answers, a firewall may block all client ports from here, so only refused connections
-    count. A member that its own node reaches is behind such a firewall, and gets no warning.
+    count. A member that any node reaches is behind such a firewall, and gets no warning.
     """
     instances = cluster.present
     with ThreadPoolExecutor(len(instances) or 1) as pool:
@@ -95,7 +91,7 @@ def silent(cluster: Cluster) -> dict[str, str]:
             for instance, error in zip(instances, errors, strict=True)
             if error and (None in errors or isinstance(error, ConnectionRefusedError))
         ]
-        answers = list(pool.map(_answers_its_node, (instance for instance, _ in suspects)))
+        answers = list(pool.map(lambda each: _answers_a_node(each[0], instances), suspects))
     return {
         instance.name: Text(
             "{name} does not answer at {endpoint} ({problem}). `etcd-cluster status` shows why, and"
@@ -110,13 +106,11 @@ def silent(cluster: Cluster) -> dict[str, str]:
     }
 
 
-def _answers_its_node(instance: Instance) -> bool:
-    try:
-        with client.prepared(instance.node.login, dial_seconds=_LOGIN_SECONDS) as node:
-            relay.dial(node, instance.node.address, instance.client_port, _SECONDS).close()
-    except (InspectionError, Unreachable, OSError):
-        return False
-    return True
+def _answers_a_node(instance: Instance, instances: Sequence[Instance]) -> bool:
+    # Each further login would count towards a firewall's rate limit.
+    peers = [each for each in instances if each is not instance][:2]
+    logins = {each.name: each.node.login for each in (instance, *peers)}
+    return bool(signs_of_life.witness(logins, instance.node.address, instance.client_port))
 
 
 def _connect(instance: Instance) -> OSError | None:

@@ -111,7 +111,7 @@ class Machine:
             keeps, recorded, scripts = other
             connection = self._either_connection(keeps, recorded)
         run.current().commands.add(name)
-        opts = opts.merge(lost_connections.explained(name, self.address))
+        opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks())
         command = remote.Command(
             name,
@@ -181,7 +181,7 @@ class Machine:
             source=pulumi.FileAsset(source),
             remote_path=self.derived(path),
             triggers=triggers,
-            opts=opts.merge(lost_connections.explained(name, self.address)),
+            opts=opts.merge(lost_connections.explained(name, self.address, self.login.port)),
         )
 
     def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> None:

@@ -170,6 +170,8 @@ class Facts:
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
     rejections: tuple[Rejection, ...] = ()
     """Its etcd has rejected these clients recently. A preview does not ask for them."""
+    ssh_limit: str = ""
+    """The warning of a firewall that limits the rate of SSH connections; empty without one."""
 
     @property
     def missing_disk(self) -> "Missing | None":

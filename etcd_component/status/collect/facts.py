@@ -27,6 +27,7 @@ _OPTIONAL = {
     "refusal",
     "rejections",
     "start_obstacles",
+    "ssh_limit",
 }
 """Fields that the agent of an earlier release omits."""
 

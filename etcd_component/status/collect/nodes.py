@@ -96,7 +96,9 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
             f"the bastion {login.bastion.host} answers, but cannot connect to {login.host} port"
             f" {login.port}, or forbids that (AllowTcpForwarding, PermitOpen)"
         )
-    return failures.of_login(login, stderr) or _last_words(status, stderr, stdout)
+    return failures.of_login(login, stderr) or failures.with_hint(
+        _last_words(status, stderr, stdout)
+    )
 
 
 def _last_words(status: int, stderr: str, stdout: str) -> str:

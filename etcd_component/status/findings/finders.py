@@ -14,6 +14,7 @@ from etcd_component.status.findings.future_backups import future_findings
 from etcd_component.status.findings.lost_writes import lost_write_findings
 from etcd_component.status.findings.members import member_findings
 from etcd_component.status.findings.mounts import mount_findings
+from etcd_component.status.findings.no_answer import limit_findings
 from etcd_component.status.findings.restores import restore_findings
 from etcd_component.status.findings.split_brain import split_findings
 from etcd_component.status.findings.unfinished import adoption_findings, unfinished_findings
@@ -53,6 +54,7 @@ FINDERS: Mapping[Stage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] 
         future_findings,
         defrag_findings,
         zone_findings,
+        limit_findings,
         probe_findings,
     ),
     Stage.UNFORMED: (login_findings, mount_findings, bootstrap_findings),

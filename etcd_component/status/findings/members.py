@@ -255,7 +255,7 @@ def _answer_findings(
         problem = "its certificate has expired"
         yield Finding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name)
     elif status.error:
-        yield no_answer(row, ssh_error)
+        yield no_answer(row, ssh_error, rows)
     elif not status.healthy:
         remedy = regain_quorum(row, rows) or row.unknown_cause
         yield Finding(NOT_HEALTHY, f"unhealthy: {row.observed.health}", remedy, row.name)

@@ -1,8 +1,13 @@
 """This pure module reports members and nodes that do not answer."""
 
+from collections.abc import Iterator
+
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
+from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
-from etcd_component.status.results import Finding, Row
+from etcd_component.ssh import DEFAULT_PORT
+from etcd_component.ssh.failures import open_port
+from etcd_component.status.results import ClusterView, Finding, Row
 
 NO_ANSWER = FindingType(
     "no-answer",
@@ -15,12 +20,18 @@ NO_ANSWER = FindingType(
 NOT_INSPECTED = FindingType(
     "not-inspected", Section.MEMBERS, "The member's node could not be inspected over SSH."
 )
+SSH_LIMIT = FindingType(
+    "ssh-limit",
+    Section.OTHER,
+    "A note: `ufw limit` on the node can stop an update half-way.",
+    traits=Trait.PRINTED_ONCE,
+)
 
 _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")
 """After a cut, TCP may wait that long before it sends again on an old connection."""
 
 
-def no_answer(row: Row, ssh_error: str) -> Finding:
+def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
     """Return the finding about a member that does not answer.
 
     `ssh_error` says why its node was not inspected. It is empty unless an inspection has failed.
@@ -45,10 +56,15 @@ def no_answer(row: Row, ssh_error: str) -> Finding:
         remedy = Remedy(
             "its node will show why once the login works", first=_mend_login(row, ssh_error)
         )
+    elif row.reached_by and not (row.facts or seen.reached):
+        problem = f"reachable from {join_words(row.reached_by)}, but not from here"
+        remedy = _mend_login(row, ssh_error)
     elif _shows_life(row):
         remedy = row.unknown_cause
     else:
         words = f"start the machine of {row.name}; if it runs, check its etcd and its network"
+        if not any(each.facts for each in rows):  # No peer could say whether it reaches the member.
+            words = f"check the route from here, such as a VPN; if that works, {words}"
         remedy = Remedy(
             "it is unknown whether its machine is off, cut off or elsewhere"
             " (see `etcd-cluster help dead-machine`)",
@@ -68,13 +84,26 @@ def not_inspected(row: Row, ssh_error: str) -> Finding:
     return Finding(NOT_INSPECTED, "node not inspected: " + problem, remedy, row.name)
 
 
+def limit_findings(view: ClusterView) -> Iterator[Finding]:
+    """Note the nodes that will stop answering after a few logins."""
+    for row in view.rows:
+        if row.facts and row.facts.ssh_limit:
+            yield Finding(SSH_LIMIT, row.facts.ssh_limit, member=row.name, note=True)
+
+
 def _mend_login(row: Row, ssh_error: str) -> Remedy:
     if row.ssh_failure and row.ssh_failure.remedy:
         return row.ssh_failure.remedy
-    page = "" if row.ssh_failure else " (see `etcd-cluster help state/ssh-logins`)"
-    words = f"check the SSH login to {row.name}{page}: {ssh_error}"
+    if row.ssh_failure:
+        words = f"check the SSH login to {row.name}: {ssh_error}"
+    else:
+        port = row.declared.login.port if row.declared and row.declared.login else DEFAULT_PORT
+        words = (
+            f"check the SSH login to {row.name} (see `etcd-cluster help state/ssh-logins`). Its"
+            f" machine runs, so {open_port(port)}"
+        )
     return Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
 
 
 def _shows_life(row: Row) -> bool:
-    return bool(row.facts or row.observed.reached or not row.observed.error)
+    return bool(row.facts or row.reached_by or row.observed.reached or not row.observed.error)

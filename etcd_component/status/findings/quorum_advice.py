@@ -33,5 +33,5 @@ def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
 
 def _is_running(row: Row) -> bool:
     if row.facts is None:
-        return row.observed.reached or not row.observed.error
+        return row.observed.reached or bool(row.reached_by) or not row.observed.error
     return row.facts.unit == "active" or row.is_waiting

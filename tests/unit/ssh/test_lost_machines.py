@@ -33,12 +33,12 @@ def test_a_lost_connection_differs_from_a_failed_login(monkeypatch, before, is_l
         ("failed to copy file: connection lost", "went"),
         ("after 10 failed attempts: dial tcp 10.0.0.1:22: i/o timeout", "does"),
         ("after 10 failed attempts: dial tcp: lookup node: no such host", ""),
-        ("after 10 failed attempts: ssh: handshake failed: EOF", ""),
+        ("after 10 failed attempts: ssh: handshake failed: EOF", "does"),
         ('Process exited with status 1: running "x":\netcd-node: connection reset', ""),
     ],
 )
 def test_errors_of_the_plugin(error, event):
-    text = plugin_errors.explanation("etcd-1-member", "10.0.0.1", error)
+    text = plugin_errors.explanation("etcd-1-member", "10.0.0.1", 22, error, lambda _: "")
     assert text.removeprefix("etcd-1-member: the machine 10.0.0.1 ")[:4] == event
 
 
@@ -64,4 +64,24 @@ def test_every_step_has_the_hook_that_explains_it(monkeypatch):
         lost_connections, "explained", lambda *step: asked.append(step) or pulumi.ResourceOptions()
     )
     record(cluster(1))
-    assert {("etcd-1-agent", "10.10.10.10"), ("etcd-1-member", "10.10.10.10")} <= set(asked)
+    assert {("etcd-1-agent", "10.10.10.10", 22), ("etcd-1-member", "10.10.10.10", 22)} <= set(asked)
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        "after 10 failed attempts: dial tcp 10.0.0.1:2222: connect: connection refused",
+        "after 10 failed attempts: ssh: rejected: connect failed (Connection refused)",
+        "proxy: after 10 failed attempts: dial tcp 10.0.0.9:2222: connect: connection refused",
+        'EOF: running "x":',
+    ],
+)
+def test_a_machine_whose_etcd_answers_is_not_called_dead(error):
+    text = plugin_errors.explanation("step", "10.0.0.1", 2222, error, lambda _: "it answers")
+    assert "to any port 2222`" in text
+    assert "dead-machine" not in text
+
+
+def test_every_command_names_the_rate_limit():
+    log = "ssh: connect to host node port 22: Connection refused"
+    assert "`ufw limit`" in nodes.failure_reason(NODE.login, 255, log)

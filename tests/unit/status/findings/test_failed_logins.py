@@ -5,12 +5,20 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import Action
+from etcd_component.shared.diagnosis.links import ANSWERED, DROPPED, Link, Network
+from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.ssh import Login
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.nodes import failure_reason
 from etcd_component.status.triage import fix
-from tests.unit.status.observations import NO_LEADER, off, plain_certificates, with_status
+from tests.unit.status.observations import (
+    NO_LEADER,
+    off,
+    plain_certificates,
+    with_facts,
+    with_status,
+)
 
 __all__ = ["plain_certificates"]
 
@@ -63,3 +71,15 @@ def test_the_fix_mends_the_login(well, silent, status, log, advice):
 )
 def test_other_failures_are_no_refusal(status, log, kind):
     assert kind_of(failure_reason(LOGIN, status, log)) is kind
+
+
+@pytest.mark.parametrize("outcome", [ANSWERED, DROPPED])
+def test_a_machine_that_a_peer_reaches_needs_no_start(well, outcome):
+    network = Network((Link("etcd-3", "10.10.10.12", 2380, outcome),))
+    steps = fix.steps_of(analyze(with_facts(off(well, 3), 1, readings=Readings(network=network))))
+    assert (steps[0].action is Action.START_MACHINE) is (outcome == DROPPED)
+
+
+def test_a_rate_limit_is_a_note(well):
+    (finding,) = analyze(with_facts(well, 1, ssh_limit="limited")).findings
+    assert (finding.key, finding.note) == ("ssh-limit", True)

@@ -1,0 +1,65 @@
+"""Evidence that a member runs although no SSH connection reaches its machine."""
+
+import contextlib
+import socket
+from collections.abc import Mapping
+from typing import Final
+from urllib.parse import urlsplit
+
+from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.model import Login
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.state.records.stack import StackRecord
+from etcd_component.status.collect import relay
+
+_SECONDS: Final = 1.0
+_LOGIN_SECONDS: Final = 2
+
+
+def of_machine(previous: StackRecord, host: str) -> str:
+    """Return what shows that the machine with this address or SSH host runs; empty if nothing.
+
+    A refused connection shows nothing, because a firewall or a NAT on the way may have sent it.
+    """
+    logins = {
+        name: login
+        for name, each in previous.instances.items()
+        if (login := each.pinned_login) and not each.lost
+    }
+    records = [previous.instances[name] for name in logins]
+    tenants = [each for each in records if host in {each.address, logins[each.name].host}]
+    if len({each.address for each in tenants}) != 1:
+        return ""  # Behind NAT, several machines share one SSH host.
+    for own in tenants:
+        if not (port := urlsplit(own.client_url or own.declared_client_url).port):
+            continue
+        # Outside of a bastion, a private address may be that of another machine.
+        if not logins[own.name].bastion and _accepts(own.address, port):
+            return f"its etcd accepts connections on port {port}"
+        peers = (each.name for each in records if each.cluster == own.cluster and each is not own)
+        if name := witness({each: logins[each] for each in peers}, own.address, port):
+            return f"{name} reaches its etcd"
+    return ""
+
+
+def witness(nodes: Mapping[str, Login], address: str, port: int) -> str:
+    """Return the name of one of these nodes that can connect to a port; empty if none can."""
+    answers = for_each(lambda login: _reaches(login, address, port), nodes.values())
+    return next((name for name, reaches in zip(nodes, answers, strict=True) if reaches), "")
+
+
+def _accepts(address: str, port: int) -> bool:
+    with contextlib.suppress(OSError), socket.create_connection((address, port), _SECONDS):
+        return True
+    return False
+
+
+def _reaches(login: Login, address: str, port: int) -> bool:
+    try:
+        with client.prepared(login, dial_seconds=_LOGIN_SECONDS) as node:
+            relay.dial(node, address, port, _SECONDS).close()
+    except (InspectionError, Unreachable, OSError):
+        return False
+    return True
