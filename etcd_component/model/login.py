@@ -4,6 +4,16 @@ from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)
+class KnownMachine:
+    """A machine of the stack, with the host key that it had at an SSH host and port."""
+
+    name: str
+    host: str
+    port: int
+    host_key: str
+
+
+@dataclass(frozen=True, slots=True)
 class Login:
     """An SSH login with everything that a connection needs; no configuration is read later.
 
@@ -32,6 +42,12 @@ class Login:
     """The known_hosts files that have `host_key`, if it was looked up."""
     known_as: str = field(default="", compare=False)
     """The machine's name in those files."""
+    known_machines: tuple[KnownMachine, ...] = field(default=(), compare=False, repr=False)
+    """All machines of its stack, by which an unexpected host key may be recognised."""
+
+    def as_known(self, name: str) -> tuple[KnownMachine, ...]:
+        """Return its own machine under this name, or none if it has no host key."""
+        return (KnownMachine(name, self.host, self.port, self.host_key),) if self.host_key else ()
 
     @property
     def lacks_host_key(self) -> bool:

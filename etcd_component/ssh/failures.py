@@ -48,6 +48,8 @@ class Failure(Text):
     problem: str
     remedy: Remedy
     at_bastion: bool
+    answered_by: str = ""
+    """The name of another machine of the stack, if that has answered."""
 
 
 def failure(
@@ -137,9 +139,37 @@ def _changed_host_key(login: Login, log: str) -> Failure:
     offered = re.search(r"the (\w+) key sent by the remote host is\s+(SHA256:[\w+/]+)", log)
     if not (offered and hop.host_key):
         return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
+    if mixed_up := of_other_machine(hop, offered[2]):
+        return mixed_up
     problem += f" from {fingerprint(hop.host_key)} to {offered[2]}"
     remedy = _trust(hop, offered[1].lower(), offered[2])
     return failure(problem, remedy, Kind.HOST_KEY, at_bastion=at_bastion)
+
+
+def of_other_machine(login: Login, offered: str) -> Failure | None:
+    """Return the failure if the stack knows this fingerprint, but only at other addresses."""
+    owners = [each for each in login.known_machines if fingerprint(each.host_key) == offered]
+    if not owners or any((each.host, each.port) == (login.host, login.port) for each in owners):
+        return None
+    owner = owners[0]
+    problem = (
+        f"{login.host} port {login.port} answers with the host key of {owner.name}, which was at"
+        f" {owner.host} port {owner.port}"
+    )
+    words = Text(
+        "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"
+        " host key. To keep the new addresses, write each in its machine's {line}, keep {etcd_seq},"
+        " and run `pulumi up`. If one machine is a clone of another, give it its own host keys"
+    )
+    failed = failure(problem, by_hand(Action.DECIDE, words) + _if_new(login), Kind.HOST_KEY)
+    failed.answered_by = owner.name
+    return failed
+
+
+def forget(hop: Login) -> str:
+    """Return the command that removes a host from the known_hosts files that have its key."""
+    lines = (["ssh-keygen", "-R", hop.known_as, "-f", file] for file in hop.known_in)
+    return " && ".join(map(shlex.join, lines))
 
 
 def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
@@ -158,10 +188,13 @@ def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
         compare=Manual(Action.OTHER, compare),
         relogin=Command(f"{RELOGIN.line} --host-key {offered}"),
     )
+    return remedy + _if_new(hop)
+
+
+def _if_new(hop: Login) -> str:
     if not hop.known_in:
-        return remedy
-    forget = shlex.join(["ssh-keygen", "-R", hop.known_as, "-f", hop.known_in[0]])
-    return remedy + f" (if no stack has the machine yet: `{forget}`, and add its new key)"
+        return ""
+    return f" (if no stack has the machine yet: `{forget(hop)}`, and add its new key)"
 
 
 def of_sudo(login: Login, log: str) -> Failure | None:

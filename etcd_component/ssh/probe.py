@@ -29,6 +29,8 @@ class Answer:
     """Whether the server has refused the login."""
     remedy: Remedy = NO_REMEDY
     """What cures the problem, if that is known."""
+    answered_by: str = ""
+    """After a mismatch, the name of the machine whose host key was offered, if that is known."""
 
 
 def offered_key(host: HostConfig, bastion: Login | None, key_type: str = "") -> str:
@@ -81,7 +83,9 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
         hop = login.bastion if failed.at_bastion else login
         mismatch = hop if failed.kind is Kind.HOST_KEY else None
         is_denied = failed.kind is Kind.DENIED or not log.strip()
-        return Answer(login, "", failed.problem, mismatch, is_denied, failed.remedy)
+        return Answer(
+            login, "", failed.problem, mismatch, is_denied, failed.remedy, failed.answered_by
+        )
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
     said = "; ".join([*filter(None, lines)][-2:])

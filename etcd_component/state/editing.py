@@ -9,7 +9,7 @@ from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.state import backend
 from etcd_component.state.former_inputs import SCRIPTS
-from etcd_component.state.values import as_secret, is_revealed, login_of, revealed
+from etcd_component.state.values import as_secret, is_revealed, known_machines, login_of, revealed
 
 _Resource = Mapping[str, Any]
 _CONNECTION_LIMITS = ("dialErrorLimit", "perDialTimeout")
@@ -28,7 +28,10 @@ class Uninstall:
 def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
     """Those of a deployment, whose secrets must be plain text."""
     commands = filter(_uninstalls, deployment.get("resources") or ())
-    return [Uninstall(_owner(each), each["urn"], login_of(each["inputs"])) for each in commands]
+    known = known_machines(deployment.get("resources") or ())
+    return [
+        Uninstall(_owner(each), each["urn"], login_of(each["inputs"], known)) for each in commands
+    ]
 
 
 def rewrite_logins(

@@ -12,12 +12,20 @@ from functools import cached_property
 from typing import Any
 
 from etcd_component.model import resource_names, resource_types
+from etcd_component.model.login import KnownMachine
 from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.ssh import Login
 from etcd_component.state import results
-from etcd_component.state.values import is_revealed, is_secret, json_object, login_of, revealed
+from etcd_component.state.values import (
+    is_revealed,
+    is_secret,
+    json_object,
+    known_machines,
+    login_of,
+    revealed,
+)
 
 
 @dataclass(frozen=True)
@@ -37,6 +45,7 @@ class Command:
     """Whether its removal runs nothing on the node."""
     deleted_with: str = ""
     """The name of the resource with whose deletion it runs nothing either."""
+    known_machines: tuple[KnownMachine, ...] = field(default=(), repr=False, compare=False)
 
     @cached_property
     def result(self) -> Result:
@@ -58,7 +67,7 @@ class Command:
         """The login that it used; None if the connection cannot be decrypted."""
         if "host" not in (self.secrets.get("connection") or ()):
             return None
-        return login_of({**self.inputs, **self.secrets})
+        return login_of({**self.inputs, **self.secrets}, self.known_machines)
 
     @property
     def stdin(self) -> str | None:
@@ -237,9 +246,14 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
         if within in resource["urn"] and not resource.get("delete")
     ]
     by_name = {(each["type"], resource_names.of_urn(each["urn"])): each for each in resources}
+    known = known_machines(resources)
 
     def commands(kind: str) -> dict[str, Command]:
-        return {name: _command(name, by_name[kind, name]) for each, name in by_name if each == kind}
+        return {
+            name: _command(name, by_name[kind, name], known)
+            for each, name in by_name
+            if each == kind
+        }
 
     return LastUpdate(
         commands=commands(resource_types.COMMAND),
@@ -258,7 +272,7 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     )
 
 
-def _command(name: str, resource: Mapping[str, Any]) -> Command:
+def _command(name: str, resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Command:
     stdout = _without_secrets(resource.get("outputs") or {}).get("stdout")
     inputs = resource.get("inputs") or {}
     return Command(
@@ -268,6 +282,7 @@ def _command(name: str, resource: Mapping[str, Any]) -> Command:
         {key: revealed(value) for key, value in inputs.items() if is_revealed(value)},
         retain_on_delete=bool(resource.get("retainOnDelete")),
         deleted_with=resource_names.of_urn(resource.get("deletedWith") or ""),
+        known_machines=known,
     )
 
 

@@ -1,9 +1,12 @@
 """Values in an exported Pulumi state."""
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.login import KnownMachine
 from etcd_component.ssh import DEFAULT_PORT, Login
 
 _SIGNATURE_KEY: Final = "4dabf18193072939515e22adb298388d"
@@ -49,10 +52,24 @@ def as_secret(value: Any) -> dict[str, Any]:
     return {_SIGNATURE_KEY: _SECRET_SIGNATURE, "plaintext": json.dumps(value)}
 
 
-def login_of(inputs: Mapping[str, Any]) -> Login:
+def login_of(inputs: Mapping[str, Any], known: tuple[KnownMachine, ...] = ()) -> Login:
     """The login of a Command; its `inputs` must have secrets in plain text."""
     script = str(inputs.get("delete") or inputs.get("create") or inputs.get("update") or "")
-    return _login(revealed(inputs["connection"]), sudo=script.startswith("sudo"))
+    login = _login(revealed(inputs["connection"]), sudo=script.startswith("sudo"))
+    return replace(login, known_machines=known)
+
+
+def known_machines(resources: Iterable[Mapping[str, Any]]) -> tuple[KnownMachine, ...]:
+    """Return the machines whose claims pin a host key, as far as those can be decrypted."""
+    known: list[KnownMachine] = []
+    for each in resources:
+        urn, inputs = each["urn"], each.get("inputs") or {}
+        name = resource_names.owner_of(resource_names.of_urn(urn), "node")
+        parents = resource_types.INSTANCE, resource_types.MONITOR
+        is_claim = name and any(resource_types.is_within(urn, parent) for parent in parents)
+        if is_claim and "host" in (revealed(inputs.get("connection")) or ()):
+            known += login_of(inputs).as_known(name)
+    return tuple(known)
 
 
 def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:

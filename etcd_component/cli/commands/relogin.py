@@ -19,6 +19,7 @@ from etcd_component.observe import logins
 from etcd_component.observe.changed_host_keys import trusted_keys
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh.failures import Failure, of_other_machine
 from etcd_component.ssh.host_keys import replace_keys
 from etcd_component.ssh.key_format import fingerprint
 from etcd_component.state import backend, editing
@@ -44,6 +45,8 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
         )
     deployment = _editable(source)
     current = _with_former_hosts(configuration, source) if configuration else source.login
+    for recorded in _recorded(source):
+        _require_own_key(recorded, (current(recorded) or recorded).host_key)
     commands, unknown = editing.rewrite_logins(deployment, current)
     if commands:
         backend.import_state(stack, source.exported)
@@ -53,6 +56,16 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
             f"{host} is not in the inventory, and no login of the other hosts works there. If it"
             " has one of its own, add its line again, then repeat this"
         )
+
+
+def _require_own_key(login: Login, key: str | None) -> None:
+    """Refuse a new host key with which the commands of one machine would run on another."""
+    if failed := _mix_up(login, key):
+        raise ReportedError(f"{failed.problem}, so no changes were made. Fix: " + failed.remedy)
+
+
+def _mix_up(login: Login, key: str | None) -> Failure | None:
+    return of_other_machine(login, fingerprint(key)) if key and key != login.host_key else None
 
 
 def _editable(source: Stack) -> Mapping[str, Any]:
@@ -72,6 +85,8 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
             f"--host-key: no machine or bastion of the stack {source.name} answers with the key"
             f" {min(missing)}, so no changes were made; check the stack and the fingerprint"
         )
+    for login in (*_recorded(source), *today):
+        _require_own_key(login, keys.get((login.host, login.port)))
     outdated = {
         (hop.known_as, file): key
         for login in today
@@ -121,7 +136,11 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     state = _recorded(source)
     successors = for_each(lambda login: logins.successor(login, today, state), [*failed])
-    found = {old: new for old, new in zip(failed, successors, strict=True) if new}
+    found = {
+        old: new
+        for old, new in zip(failed, successors, strict=True)
+        if new and not _mix_up(old, new.host_key)
+    }
     if found:
         editing.rewrite_logins(source.exported["deployment"], found.get)
         backend.import_state(stack, source.exported)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
 from etcd_component.model.errors import masked
@@ -12,7 +12,7 @@ from etcd_component.plan.observations import NO_CLAIM, NO_DATA, Machine
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
-from etcd_component.ssh import Login, key_format
+from etcd_component.ssh import Login, failures, key_format
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -26,7 +26,7 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
             record = stack.previous.cluster(instance.cluster)
             yield from filter(None, [_failed_move(record, instance, answer)])
         elif answer.mismatch and not machine.is_new:
-            if instance and answer.mismatch is login:
+            if instance and answer.mismatch is login and not answer.answered_by:
                 gone[machine.name] = Text(
                     "{problem} (if only its key is new, {cure})",
                     problem=answer.problem,
@@ -92,7 +92,8 @@ def _no_login(machine: Machine, answer: Answer) -> Problem:
             "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
         ),
     )
-    if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
+    has_new_key = answer.mismatch is machine.node.login and not answer.answered_by
+    if machine.instance and has_new_key and machine.node.login.first_use:
         fix += Text(
             "; {etcd_rejoin:{number}} drops a key pinned on first use",
             number=machine.instance.rejoin + 1,
@@ -110,7 +111,12 @@ def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) ->
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
     owner = previous.owner
     other = record.get("name", "")
-    if answer.mismatch:
+    if answer.answered_by == instance.name and instance.node.login.known_in:
+        reason = "its machine answers there, but known_hosts has another key for that address"
+        fix = Remedy("run {forget}", forget=Command(failures.forget(instance.node.login)))
+    elif answer.answered_by not in {"", instance.name}:
+        reason, fix = answer.problem, by_hand(Action.LOOK, Text("check address and {etcd_seq}"))
+    elif answer.mismatch:
         reason = answer.problem
         fix = by_hand(
             Action.LOOK,

@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import Final, Self
 
 from etcd_component.model import Instance, Login, resource_names
+from etcd_component.model.login import KnownMachine
 from etcd_component.ssh.login_settings import History
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -81,6 +82,11 @@ class StackRecord:
             for cluster in self.clusters.values()
             for name, each in cluster.instances.items()
         }
+
+    @property
+    def known_machines(self) -> tuple[KnownMachine, ...]:
+        """The machines whose host keys are pinned. Every login of the state has them all."""
+        return next((login.known_machines for login in self.logins), ())
 
     def machine(self, name: str) -> MachineRecord:
         """That of an instance or a monitor; empty if it is new."""

@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from etcd_component.cli import terminal
@@ -37,7 +38,7 @@ def establish(settings: LoginSettings, logins: Sequence[Login], trusted: Collect
             for hop in settings.hops(login.host, port, user):
                 place = host_keys.name_of(hop.config)
                 if place not in problems:
-                    problems[place] = _settle(hop, trusted)
+                    problems[place] = _settle(hop, trusted, login)
                 if problems[place]:
                     break
         except LoginError as error:
@@ -46,14 +47,14 @@ def establish(settings: LoginSettings, logins: Sequence[Login], trusted: Collect
         raise ReportedError("\n  ".join(["not all machines are ready:", *left]))
 
 
-def _settle(hop: Hop, trusted: Collection[str]) -> str:
+def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     """Record the key of one machine if it is new and trusted; return the problem, if any."""
     try:
         offered = probe.offered_key(hop.config, hop.bastion)
     except InspectionError as error:
         if failures.kind_of(str(error)):
             return str(error)
-        return f"{error}; start the machine, or correct its address in the project"
+        return f"{error}; check that the machine runs, its address, and its sshd and firewall"
     name, fingerprint = host_keys.name_of(hop.config), key_format.fingerprint(offered)
     lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
     if any(key.marker == "@revoked" and key.text == offered for key in lines):
@@ -61,8 +62,9 @@ def _settle(hop: Hop, trusted: Collection[str]) -> str:
     known = [key for key in lines if not key.marker and key.key_type in host_keys.HOST_KEY_TYPES]
     rivals = [key for key in known if key.key_type == offered.split()[0]]
     if rivals and all(key.text != offered for key in rivals):
+        place = replace(login, host=hop.config.host, port=hop.config.port)
         forget = shlex.join(["ssh-keygen", "-R", name, "-f", str(rivals[0].file)])
-        return (
+        return failures.of_other_machine(place, fingerprint) or (
             f"its host key has changed to {fingerprint}, so another machine may be answering. If"
             f" you have reinstalled it, run `{forget}`"
         )
