@@ -9,7 +9,6 @@ from typing import Any
 
 import yaml
 
-from etcd_component.cli import installation
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend
@@ -29,15 +28,6 @@ def settings() -> dict[str, Any]:
         return dict(yaml.safe_load(path.read_bytes())) if path else {}
     except (OSError, yaml.YAMLError, TypeError, ValueError):
         return {}
-
-
-def is_from_init(folder: Path) -> bool:
-    """Tell whether a folder has a project that `init` wrote."""
-    signs = {"requirements.txt": installation.NAME, "Pulumi.yaml": "virtualenv: venv"}
-    try:
-        return all(sign.encode() in (folder / name).read_bytes() for name, sign in signs.items())
-    except OSError:
-        return False
 
 
 def stacks() -> list[str]:

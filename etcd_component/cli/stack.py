@@ -117,7 +117,10 @@ class Stack:
             diagnostics.raise_errors()
             if not (site.inventory or site.inventory_file):
                 return None
-        configuration = load(self._get, environ, previous=previous, needs_ca=for_update)
+        stack = "" if "inventory" in self._flags else self.name
+        configuration = load(
+            self._get, environ, previous=previous, needs_ca=for_update, stack=stack
+        )
         completed = (
             adopted_cluster.from_record(previous.cluster(each.name), each)
             for each in configuration.clusters

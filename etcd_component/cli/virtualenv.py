@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from etcd_component.cli import project
+from etcd_component.inventory import init_project
 from etcd_component.model.errors import ReportedError
 
 BASE_PYTHON: Final[str] = getattr(sys, "_base_executable", sys.executable)
@@ -44,7 +45,7 @@ def require_working(stack: str) -> None:
 
 
 def _repair(root: Path, name: str, stack: str) -> str:
-    if project.is_from_init(root):
+    if init_project.is_written(root):
         return shlex.join(["etcd-cluster", "init", str(root), "--stack", stack])
     create = [BASE_PYTHON, "-m", "venv", "--clear", str(root / name)]
     install = [str(root / name / "bin/pip"), "install", "-r", str(root / "requirements.txt")]

@@ -38,6 +38,7 @@ from etcd_component.inventory.stack_config import (
 from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor, Node, releases, resource_names
 from etcd_component.model.errors import Diagnostics, InvalidInventory
+from etcd_component.model.login import KnownMachine
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
@@ -86,12 +87,14 @@ def load(
     previous: StackRecord | None = None,
     needs_ca: bool = True,
     offline: bool = False,
+    stack: str = "",
 ) -> Configuration:
     """Load the configuration of a stack.
 
     `get` returns the value of a configuration key without its namespace, parsed and decrypted.
     `previous` is the last update: a cluster keeps its version unless `etcd_version` is set.
     Without `needs_ca`, any CA may have expired. `offline` is for mocks: no login is looked up.
+    `stack` is the name by which advice calls the stack of the current directory.
     Raises InvalidInventory with all configuration errors.
     """
     diagnostics = Diagnostics()
@@ -102,6 +105,7 @@ def load(
         previous=previous or UNAVAILABLE,
         needs_ca=needs_ca,
         offline=offline,
+        stack=stack,
     )
     groups = _parse(settings, diagnostics)
     if settings.inventory_file:
@@ -204,7 +208,22 @@ def look_up_logins(
             for finding in error.findings:
                 diagnostics.error(builder.location, *finding)
 
-    for_each(look_up, (builder for cluster in clusters for builder in cluster.instances))
+    builders = [builder for cluster in clusters for builder in cluster.instances]
+    for_each(look_up, builders)
+    _add_new_machines(builders, context.previous.known_machines)
+
+
+def _add_new_machines(
+    builders: Sequence[InstanceBuilder], pinned: tuple[KnownMachine, ...]
+) -> None:
+    """Let each login also recognise the machines that the state does not have yet."""
+    known, names = pinned, {each.name for each in pinned}
+    for instance in (each.instance for each in builders if each.instance.name not in names):
+        known += instance.node.login.as_known(instance.name)
+    for builder in builders:
+        node = builder.instance.node
+        login = replace(node.login, known_machines=known)
+        builder.instance = replace(builder.instance, node=replace(node, login=login))
 
 
 # --- validate

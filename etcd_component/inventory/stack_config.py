@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from etcd_component import ssh
 from etcd_component.advice.text import Text, parameter
-from etcd_component.inventory import values
+from etcd_component.inventory import init_project, values
 from etcd_component.inventory.reading import yaml_files
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, Parameter, readers
@@ -82,13 +82,13 @@ class BuildContext:
 
     def login(self, address: str, instance: Instance | None, **options: Any) -> ssh.Login:
         """The login on the machine of an instance, or else of the monitor. Raises LoginError."""
-        settings = self.login_settings
+        settings, known = self.login_settings, self.previous.known_machines
         if self.offline:
-            return settings.as_given(options)
+            return replace(settings.as_given(options), known_machines=known)
         has_moved = instance and self.previous.cluster(instance.cluster).has_moved(instance)
         if settings.trust_on_first_use or settings.boot_seconds or has_moved:
             options["history"] = self.previous.history(address, instance)
-        return settings.login(**options)
+        return replace(settings.login(**options), known_machines=known)
 
     def pop_login_options(self, address: str, fields: dict[str, Any]) -> dict[str, Any]:
         """Remove the login's parameters from a machine's fields, as options for `login`."""
@@ -388,11 +388,13 @@ def parse_settings(
     environ: Mapping[str, str],
     diagnostics: Diagnostics,
     boot_seconds: int = 0,
+    stack: str = "",
     **context: Any,
 ) -> StackSettings:
     """Parse the settings of a stack and its site file. Invalid ones are reported and left out.
 
-    `context` has the fields of `BuildContext` that are not settings.
+    `context` has the fields of `BuildContext` that are not settings. `stack` is the name of
+    the stack whose own inventory is loaded, if there is one.
     """
     _check_stack_keys(get, environ, diagnostics)
     site = _read_site_file(environ, diagnostics)
@@ -420,7 +422,7 @@ def parse_settings(
     base = file.parent if file else Path.cwd()
     return StackSettings(
         context=BuildContext(
-            login_settings,
+            replace(login_settings, init_command=init_project.command(Path.cwd(), stack)),
             checksums,
             defaults,
             base,

@@ -43,20 +43,25 @@ class KnownKey:
 
 
 def select(
-    host_config: HostConfig, known: Sequence[KnownKey], file: Path, bastion: HostConfig | None
+    host_config: HostConfig,
+    known: Sequence[KnownKey],
+    file: Path,
+    bastion: HostConfig | None,
+    init_command: str = "",
 ) -> str:
     """The host key to expect, as `ssh-ed25519 AAAA…`. The command provider supports only one.
 
     As in `ssh`, it is of the preferred type that is known and that the host has. If several keys of
     that type are known, it is the one that the host offers. A host behind a bastion is not
-    contacted. Raises LoginError if no supported key is known, with the advice to add one to `file`.
+    contacted. Raises LoginError if no supported key is known, with the advice to add one to `file`:
+    with `init_command` if there is one, and otherwise by hand.
     """
     revoked = {key.text for key in known if key.marker == "@revoked"}
     supported = [key for key in known if key.marker is None and key.key_type in HOST_KEY_TYPES]
     usable = {key.text: key for key in supported if key.text not in revoked}
     if not usable:
         problem = _why_unusable(known, host_config, known[0].file if known else file)
-        fix = _scan_fix(host_config, file, bastion)
+        fix = _init_fix(init_command) if init_command else _scan_fix(host_config, file, bastion)
         raise LoginError(
             problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
         )
@@ -135,6 +140,13 @@ def _scan(host_config: HostConfig, key_type: str) -> set[str]:
         return set()
     lines = (line.split() for line in result.stdout.splitlines() if not line.startswith("#"))
     return {f"{fields[1]} {fields[2]}" for fields in lines if len(fields) >= 3}  # noqa: PLR2004
+
+
+def _init_fix(command: str) -> str:
+    return (
+        f"run `{command}` in the project, which shows the fingerprint and asks (without a terminal,"
+        " add --host-key FINGERPRINT)"
+    )
 
 
 def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -> str:

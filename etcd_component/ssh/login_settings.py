@@ -85,6 +85,8 @@ class LoginSettings:
     bastion_host_key: str | None = None
     """None: that of known_hosts."""
     bastion_private_key: str | None = field(default=None, repr=False)
+    init_command: str = ""
+    """The command that asks for unknown host keys, if the project has one."""
 
     def login(
         self,
@@ -231,7 +233,7 @@ class LoginSettings:
         may_learn = self.trust_on_first_use and history.is_complete
         if not known and (may_learn or (history.has_moved and history.host_key)):
             return history.host_key, ()
-        return host_keys.select(host_config, known, files[0], bastion), known
+        return host_keys.select(host_config, known, files[0], bastion, self.init_command), known
 
     def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""

@@ -26,7 +26,9 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
     if sdk.is_mocked():
         # Outside a program there is no monitor at all, and the result may be for a real update.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
-    return inventory.load(get, environ, previous=run.current().previous)
+    # Outside Pulumi Cloud, every stack belongs to "organization".
+    stack = f"{pulumi.get_organization()}/{pulumi.get_stack()}".removeprefix("organization/")
+    return inventory.load(get, environ, previous=run.current().previous, stack=stack)
 
 
 def run_stack() -> None:

@@ -10,8 +10,9 @@ from urllib.parse import unquote, urlsplit
 
 import yaml
 
-from etcd_component.cli import installation, project, terminal
+from etcd_component.cli import installation, terminal
 from etcd_component.cli.stack import inventory_of
+from etcd_component.inventory import init_project
 from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import StackName
@@ -82,12 +83,12 @@ class Blueprint:
     @property
     def is_written(self) -> bool:
         """Whether the folder has a project that `init` wrote."""
-        return project.is_from_init(self.folder)
+        return init_project.is_written(self.folder)
 
     @property
     def is_typed(self) -> bool:
         """Whether the written program declares its cluster in Python."""
-        return "run_stack" not in self._read("__main__.py")
+        return init_project.is_typed(self.folder)
 
     @property
     def file_of_nodes(self) -> str:
@@ -148,13 +149,9 @@ class Blueprint:
                 )
 
     def _has(self, file: str, value: str) -> bool:
-        return bool(re.search(rf"(?i)(?<![\w.-]){re.escape(value)}(?![\w.-])", self._read(file)))
-
-    def _read(self, file: str) -> str:
-        try:
-            return (self.folder / file).read_text("utf-8", "replace")
-        except OSError:
-            return ""
+        # Python doubles the backslash in the login of a domain.
+        text = init_project.read(self.folder / file).replace("\\\\", "\\")
+        return bool(re.search(rf"(?i)(?<![\w.-]){re.escape(value)}(?![\w.-])", text))
 
 
 def _typed(
