@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from etcd_component.advice.database_servers import EACH_GROUP, TRY_LOGIN
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
@@ -62,6 +63,8 @@ class Step(NamedTuple):
 
     who: str
     what: str
+    pauses: bool = False
+    """It advises a pause, which is needless during one, and fails while etcd takes no writes."""
 
     def __str__(self) -> str:
         return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
@@ -80,7 +83,10 @@ class Need(NamedTuple):
     """Whether the files that are written for a client differ afterwards."""
 
 
-_RESUME = "wait until `patronictl list` shows the Leader, then run `patronictl resume`"
+_PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
+_RESUME = (
+    f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}"
+)
 _RESTART_VIP_MANAGER = Step(VIP_MANAGER, "restart it with its new files")
 _RESTART_API_SERVERS = Step(KUBERNETES, "restart one API server after another with the new files")
 """An API server reads its own certificate for each connection, but the CAs only when it starts."""
@@ -94,6 +100,7 @@ _SECOND_CLIENT = Step(
     PATRONI,
     "move it to a second client or pause it; without its login it demotes its primary, also in"
     " failsafe mode",
+    pauses=True,
 )
 
 
@@ -133,7 +140,8 @@ ADOPTION = Need(
 AUTHENTICATION = Need(
     Text("authentication is turned on ({etcd_auth})"),
     before=(
-        Step(PATRONI, f"update it to {FIXED_PATRONI}, and run `patronictl pause --wait`"),
+        Step(PATRONI, f"update it to {FIXED_PATRONI}"),
+        Step(PATRONI, _PAUSE, pauses=True),
         Step(ALL, "give them a user and its password, or they are cut off"),
     ),
     afterwards=(Step(PATRONI, f"restart it on each database server, {_RESUME}"),),
@@ -155,7 +163,7 @@ SOME_ENDPOINTS = Need(
 )
 ALL_ENDPOINTS = Need(
     Text("no endpoint stays, because all voters get another {etcd_port}, move or are replaced"),
-    before=(Step(PATRONI, "run `patronictl pause --wait`, or it may demote its primary"),),
+    before=(Step(PATRONI, f"{_PAUSE}, or it may demote its primary", pauses=True),),
     afterwards=(
         Step(ALL, "give them the new endpoints, without which they cannot reach etcd"),
         Step(
@@ -173,15 +181,15 @@ RESTORE = Need(
     before=(
         Step(
             PATRONI,
-            "run `patronictl pause --wait` if etcd still serves, or a long outage demotes the"
-            " primary",
+            f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary",
+            pauses=True,
         ),
     ),
     afterwards=(
         Step(
             PATRONI,
-            "if you paused it, run `patronictl resume` once `patronictl list` shows every member"
-            " and the Leader; schedule any switchover again",
+            f"if you paused it, run `patronictl resume` {EACH_GROUP} once `patronictl list` shows"
+            " every member and the Leader; schedule any switchover again",
         ),
         Step(
             VIP_MANAGER,
@@ -263,7 +271,11 @@ REVOCATION = Need(
 )
 LOCKOUT = Need(
     "certificates in use are replaced and revoked in one edit",
-    before=(Step(PATRONI, "pause it or revoke in a later update, or it demotes its primary"),),
+    before=(
+        Step(
+            PATRONI, "pause it or revoke in a later update, or it demotes its primary", pauses=True
+        ),
+    ),
     afterwards=_distribute("the new ones at once, because they cannot connect until then"),
     interrupts=True,
     changes_files=True,
@@ -273,7 +285,7 @@ PASSWORD = Need(
     before=(_SECOND_CLIENT,),
     afterwards=(
         Step(ALL, "give them the new password at once, because their logins fail until then"),
-        Step(PATRONI, "reload it (`systemctl reload patroni`)"),
+        Step(PATRONI, f"once `{TRY_LOGIN}` prints its table, run `systemctl reload patroni`"),
         _RESTART_VIP_MANAGER,
     ),
     interrupts=True,
@@ -287,7 +299,9 @@ OTHER_LOGIN = Need(
 )
 ROOT_PASSWORD = Need(
     "root's password changes",
-    before=(Step(PATRONI, "pause it if it logs in as root, or it demotes its primary"),),
+    before=(
+        Step(PATRONI, "pause it if it logs in as root, or it demotes its primary", pauses=True),
+    ),
     afterwards=(
         Step(ALL, "give the new one to programs and shells that log in as root; others go on"),
     ),
@@ -370,6 +384,9 @@ MAY_DEMOTE = TAKE_ACCESS_AWAY | {
     *(NEW_SIGNER, REMOVED_CA, REMOVED_NAMES, NARROWER_TLS),
 }
 """`plan.patroni` judges these rows by Patroni's keys. Their steps for Patroni are the fallback."""
+
+USE_PATRONICTL = frozenset({AUTHENTICATION, ALL_ENDPOINTS, RESTORE, PASSWORD})
+"""The steps of these rows need the path of Patroni's configuration."""
 
 TABLE = (
     NEW_CLIENT,

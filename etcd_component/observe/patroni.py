@@ -50,4 +50,6 @@ def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
 
 
 def _view(plan: ClusterPlan) -> PatroniView:
-    return scopes.view(plan.previous, plan.cluster, with_users=logins.may_change(plan))
+    return scopes.view(
+        plan.previous, plan.cluster, with_users=logins.may_change(plan), with_alarms=True
+    )

@@ -1,5 +1,7 @@
 """This module reads Patroni's scopes for a review or a destroy."""
 
+from dataclasses import replace
+
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
@@ -30,6 +32,7 @@ def view(
     *,
     leases: bool = True,
     with_users: bool = False,
+    with_alarms: bool = False,
 ) -> PatroniView:
     """Do the same as `read`. `with_users` adds etcd's users and roles if a scope is live."""
     try:
@@ -41,10 +44,12 @@ def view(
     logins = {each.name: each.node.login for each in declared.present} if declared else {}
     with scopes.ScopeReader(cluster, logins) as reader:
         seen = PatroniView(reader.read(scopes.hints(cluster), leases=leases))
+        if with_alarms and seen.reading.scopes:
+            seen = replace(seen, alarms=reader.alarms())
         if not (with_users and seen.live):
             return seen
         try:
             access = reader.users_and_roles()
         except ApiError as error:
             return PatroniView(Reading(error=f"its users cannot be listed ({error})"))
-        return PatroniView(seen.reading, access.users, access.roles)
+        return replace(seen, users=access.users, roles=access.roles)

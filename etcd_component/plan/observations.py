@@ -97,6 +97,21 @@ class PatroniView:
     users: Mapping[str, Collection[str]] = field(default_factory=dict)
     """Each user has these roles."""
     roles: Mapping[str, Collection[Permission]] = field(default_factory=dict)
+    alarms: Collection[str] = ()
+    """Alarms of these kinds are raised. They are read only if there is a scope."""
+
+    @property
+    def write_obstacle(self) -> str:
+        """Return why etcd cannot store a pause, as a clause; empty if no reason was seen."""
+        if self.reading.is_stale:
+            return "etcd has no quorum"
+        return f"etcd takes no writes under the alarm {min(self.alarms)}" if self.alarms else ""
+
+    @property
+    def is_paused(self) -> bool:
+        """Tell whether each scope that has a member was seen to be paused."""
+        scopes = [each for each in self.reading.scopes if each.servers]
+        return bool(scopes) and not self.reading.doubt and all(s.stays_paused for s in scopes)
 
     @property
     def live(self) -> list[Scope]:

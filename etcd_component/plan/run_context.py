@@ -29,3 +29,5 @@ class RunContext:
     """A component waits for other resources, which may set up its logins."""
     can_check_restores: bool = True
     """It is false under mocks that have neither the snapshot nor the state of a restore."""
+    stack: str = ""
+    """Commands in advice call the stack by this name."""

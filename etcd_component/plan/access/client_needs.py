@@ -9,7 +9,7 @@ from etcd_component.model import backup, defrag
 from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.types import ClusterPlan, Mode
 
-_KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
+_KINDS = frozenset({table.PATRONI, table.GENERIC})
 """An undeclared client may be any of these. Kubernetes can log in only if it is declared."""
 _EVEN_WITHOUT_CLIENTS = (table.ROOT_PASSWORD, table.UNKNOWN_CERTIFICATES, table.LOST_ACCESS)
 _Found = tuple[table.Need, Sequence[str]]
@@ -22,6 +22,7 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
     declared: dict[str, str] = {each.name: each.kind for each in settings.clients}
     # These are signs of programs whose kind the inventory does not name.
     has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
+    unknown = _KINDS | {table.VIP_MANAGER} if may_have_vip_manager(plan) else _KINDS
     found = [*_needs(plan), *_of_cert_logins(plan)]
     if plan.access.restricts_roles or any(need in table.TAKE_ACCESS_AWAY for need, _ in found):
         found.append((table.LOST_ACCESS, ()))
@@ -33,7 +34,14 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
         # Without any declared client, Patroni may well log in as root.
         knows_all = clients == users if users else bool(declared) and not has_others
         kinds = frozenset(declared[name] for name in clients)
-        yield ClientNeed(need, users, clients, kinds if knows_all else kinds | _KINDS)
+        yield ClientNeed(need, users, clients, kinds if knows_all else kinds | unknown)
+
+
+def may_have_vip_manager(plan: ClusterPlan) -> bool:
+    """Tell whether one is declared, or may have come with an adopted cluster or with Pigsty."""
+    settings = plan.cluster.settings
+    is_declared = any(each.kind == table.VIP_MANAGER for each in settings.clients)
+    return bool(is_declared or settings.pigsty_paths or plan.adoption)
 
 
 def _needs(plan: ClusterPlan) -> Iterator[_Found]:

@@ -3,50 +3,55 @@
 from collections.abc import Iterator
 
 from etcd_component.advice import clients as table
+from etcd_component.advice import database_servers
 from etcd_component.model import Authority
+from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.patroni import departures
 from etcd_component.plan.patroni.risk import (
-    BESIDE_FILES,
     COPY_FIRST,
     Certain,
     Possible,
     Risk,
-    copy_files,
+    must_show,
 )
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.values.parsing import value_in
 
 
-def risks(plan: ClusterPlan) -> Iterator[Risk]:
+def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
     """Yield the risks, which are the same for all scopes."""
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
-    yield from _of_endpoints(plan, replaces_installed=table.ALL_ENDPOINTS in needs)
+    yield from _of_endpoints(plan, commands, replaces_installed=table.ALL_ENDPOINTS in needs)
     if table.NEW_SIGNER in needs:
+        check = must_show(database_servers.show_trusted(), _ca_name(plan, settings.signer))
         yield Possible(
             "it does not trust the CA that signs from now on",
-            f"{BESIDE_FILES}, `openssl storeutl -noout -text ca.crt | grep Subject:` must"
-            f" show {_ca_name(plan, settings.signer)}. {COPY_FIRST}",
+            f"{check}. {COPY_FIRST}",
+            renews_files=True,
         )
     if table.REMOVED_CA in needs:
         staying = " or ".join(_ca_name(plan, each) for each in settings.authorities)
         yield Possible(
             "it still has a certificate of the CA that is removed",
-            f"{BESIDE_FILES}, `openssl x509 -noout -issuer -in client.crt` must show"
-            f" {staying}. {COPY_FIRST}",
+            f"{must_show(database_servers.show_certificate('issuer'), staying)}. {COPY_FIRST}",
+            renews_files=True,
         )
     if table.NARROWER_TLS in needs:
         yield Possible(
             "it supports none of the TLS versions and cipher suites that stay",
-            "On each database server, `openssl ciphers -s -stdname` must show one of them",
+            f"On each database server, `openssl ciphers -s -stdname` must show {_ciphers(plan)}",
         )
     if table.REMOVED_NAMES in needs or _closes_listeners(plan):
         yield Possible(
             "it connects by a name or address that the members no longer serve",
             _check_hosts(plan),
+            needs_writes=True,
         )
 
 
-def _of_endpoints(plan: ClusterPlan, *, replaces_installed: bool) -> Iterator[Risk]:
+def _of_endpoints(
+    plan: ClusterPlan, commands: ClientCommands, *, replaces_installed: bool
+) -> Iterator[Risk]:
     """Compare with the last finished update too. A half-done one has installed its endpoints."""
     previous, cluster = plan.previous, plan.cluster
     keeps_published = not {*previous.endpoints}.isdisjoint(cluster.endpoints)
@@ -54,13 +59,16 @@ def _of_endpoints(plan: ClusterPlan, *, replaces_installed: bool) -> Iterator[Ri
         each.repeats_rollout and not each.restarts for each in plan.staying
     )
     replaces_published = previous.under_way and previous.endpoints and not keeps_published
+    clients = clients_of_kind(plan, table.PATRONI)
+    by_hand = f"set `hosts` to {','.join(cluster.endpoints)} on each database server"
+    install = commands.install(clients) if clients else by_hand
     if (replaces_installed or replaces_published) and departures.only_replaces(plan):
         # The update waits until a running Patroni has learnt of the new members.
         yield Possible(
             "it cannot reach the new members, has `use_proxies`, or restarts with its former hosts",
             "Open the new members' client port to each database server first. With `use_proxies`,"
             " pause Patroni, and restart it with its new files. In any case, after the update,"
-            f" {copy_files()}",
+            f" {install}",
         )
     elif replaces_installed and reverts:
         yield Possible("it has only the endpoints of the half-done update", _check_hosts(plan))
@@ -69,16 +77,27 @@ def _of_endpoints(plan: ClusterPlan, *, replaces_installed: bool) -> Iterator[Ri
         # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
         yield Certain(
             "none of the endpoints stays",
-            f"{copy_files()}, and run `systemctl restart patroni` there, on the primary first",
+            f"{install}, and run `systemctl restart patroni` there, on the primary first",
             has_begun=not replaces_installed or wanted == {*cluster.client_urls},
         )
 
 
 def _check_hosts(plan: ClusterPlan) -> str:
+    staying = f"only hosts that stay, such as {plan.cluster.endpoints[0]}"
     return (
-        "On each database server, `grep -rA9 etcd3: /etc/patroni` must show hosts that stay, such"
-        f" as {plan.cluster.endpoints[0]}. Otherwise pause Patroni, and restart it with those"
+        f"{must_show(database_servers.SHOW_HOSTS, staying)}. Otherwise, or if they have changed"
+        " since Patroni started, pause it, and restart it with those"
     )
+
+
+def _ciphers(plan: ClusterPlan) -> str:
+    """Name what stays as openssl lists it. Go lets nobody choose among the suites of TLS 1.3."""
+    options = plan.cluster.settings.options
+    staying = [] if options.get("tls-max-version") == "TLS1.2" else ["TLSv1.3"]
+    if options.get("tls-min-version") != "TLS1.3":
+        suites = options.get("cipher-suites")
+        staying += suites if suites and isinstance(suites, list | tuple) else ["TLSv1.2"]
+    return " or ".join(staying)
 
 
 def _closes_listeners(plan: ClusterPlan) -> bool:

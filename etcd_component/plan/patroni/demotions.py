@@ -8,10 +8,12 @@ from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import connections, logins, settings
-from etcd_component.plan.patroni.risk import RESUME, Certain, Possible, Risk
+from etcd_component.plan.patroni.instructions import Instructions
+from etcd_component.plan.patroni.risk import Certain, Possible, Risk
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.operations.operations import CURES, Operation
@@ -27,18 +29,26 @@ _NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTIO
 
 def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
     """Tell whether Patroni's keys could lead to a refusal or a warning."""
-    if plan.mode is Mode.CREATE or _is_rescue(plan):
+    if plan.mode is Mode.CREATE:
         return False
+    if _is_rescue(plan):
+        # No cure waits for the keys. Only the preview of a restore asks whether to advise a pause.
+        may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
+        return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
     # A plain restart is never refused, so a preview spends that time only on a declared Patroni.
     if plan.restarting and (_is_declared(plan) or not is_preview):
         return True
-    return logins.may_change(plan) or settings.may_matter(plan) or any(connections.risks(plan))
+    return (
+        logins.may_change(plan)
+        or settings.may_matter(plan)
+        or any(connections.risks(plan, ClientCommands()))
+    )
 
 
 def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Tell whether these checks speak for all scopes, so that general advice can be left out."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or seen.reading.doubt:
+    if seen is None or seen.reading.doubt or _is_rescue(plan):
         return False
     return 0 < len(seen.live) == len(seen.reading.scopes)
 
@@ -55,9 +65,9 @@ def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
 def certain(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to cut off a live scope, unless it is paused or its demotion is accepted."""
     for plan in stack.clusters:
-        for risk, scopes in _risks(plan, stack.observed.patroni.get(plan.cluster.name)).items():
+        for risk, scopes in _risks(stack, plan).items():
             if isinstance(risk, Certain) and (exposed := _exposed(plan, risk, scopes)):
-                yield _refusal(plan, risk, exposed)
+                yield _refusal(plan, Instructions(stack, plan), risk, exposed)
 
 
 def by_deletion(stack: StackPlan) -> Iterator[Problem]:
@@ -87,8 +97,8 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
 def possible(stack: StackPlan) -> Iterator[Problem]:
     """Warn of each risk that is not refused, with the steps that keep or restore the primary."""
     for plan in stack.clusters:
-        for risk, scopes in _risks(plan, stack.observed.patroni.get(plan.cluster.name)).items():
-            for text, advice in _warnings(risk, scopes):
+        for risk, scopes in _risks(stack, plan).items():
+            for text, advice in _warnings(Instructions(stack, plan), risk, scopes):
                 yield _warning(plan, text, advice)
 
 
@@ -99,7 +109,9 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
         if _is_declared(plan) and not seen.live:
             for risk in settings.of_election(plan, Scope("")):
                 text = "with its default times, Patroni demotes its primary if " + risk.condition
-                yield _warning(plan, text, risk.check)
+                yield _warning(
+                    plan, text, join(_NEXT_LINE, Instructions(stack, plan).check(risk, ()))
+                )
         reading = seen.reading
         may_demote = any(each.need in MAY_DEMOTE for each in plan.client_needs)
         if reading.error or reading.is_stale:
@@ -126,11 +138,12 @@ def _is_rescue(plan: ClusterPlan) -> bool:
     return bool(plan.restore or plan.abandoned_restore or plan.pki.replaces_expired_ca)
 
 
-def _risks(plan: ClusterPlan, seen: PatroniView | None) -> dict[Risk, list[Scope]]:
+def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
+    seen, commands = stack.observed.patroni.get(plan.cluster.name), ClientCommands.of(stack, plan)
     found: dict[Risk, list[Scope]] = defaultdict(list)
     if seen and seen.live and not _is_rescue(plan):
-        common = [*connections.risks(plan)]
-        users = logins.Logins(plan, seen) if logins.may_change(plan) else None
+        common = [*connections.risks(plan, commands)]
+        users = logins.Logins(plan, seen, commands) if logins.may_change(plan) else None
         for scope in seen.live:
             of_users = users.risks(scope) if users else ()
             for risk in (*settings.risks(plan, scope), *of_users, *common):
@@ -147,11 +160,10 @@ def _exposed(plan: ClusterPlan, risk: Certain, scopes: Sequence[Scope]) -> list[
     ]
 
 
-def _refusal(plan: ClusterPlan, risk: Certain, scopes: Sequence[Scope]) -> Problem:
-    pause = f"run `patronictl pause --wait`, and then this update. {_after_pause(risk, scopes)}"
-    lines = [risk.safe_way or f"first {pause}"]
-    if risk.safe_way and not risk.safe_way_pauses:
-        lines.append(f"Or {pause}")
+def _refusal(
+    plan: ClusterPlan, steps: Instructions, risk: Certain, scopes: Sequence[Scope]
+) -> Problem:
+    lines = steps.ways_around(risk, scopes)
     if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
         lines.append(f"The pause has not reached {some_of(late, _MOST_NAMES)} yet")
     if cures := [each.operation.noun for each in plan.operations if each.operation in CURES]:
@@ -162,26 +174,21 @@ def _refusal(plan: ClusterPlan, risk: Certain, scopes: Sequence[Scope]) -> Probl
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
-def _warnings(risk: Risk, scopes: Sequence[Scope]) -> Iterator[tuple[str, str]]:
+def _warnings(
+    steps: Instructions, risk: Risk, scopes: Sequence[Scope]
+) -> Iterator[tuple[str, str]]:
     if isinstance(risk, Possible):
-        yield f"{_demotes(scopes)} if " + risk.condition, risk.check
+        yield (
+            f"{_demotes(scopes)} if " + risk.condition,
+            join(_NEXT_LINE, steps.check(risk, scopes)),
+        )
         return
     if paused := [each for each in scopes if each.stays_paused]:
         text = f"{_demotes(paused)} if the pause ends too early, because " + risk.cause
-        yield text, _after_pause(risk, paused)
+        yield text, join(_NEXT_LINE, steps.in_pause(risk, paused))
     if others := [each for each in scopes if not each.stays_paused]:
-        advice = (
-            "If you still can, run `patronictl pause --wait` first. After the update,"
-            f" {risk.repair}. {RESUME} if you have paused it"
-        )
-        yield f"{_demotes(others)}, because " + risk.cause, advice
-
-
-def _after_pause(risk: Certain, scopes: Sequence[Scope]) -> str:
-    return (
-        f"After the update, {risk.repair}. {RESUME}. vip-manager drops the address once Patroni"
-        f" has been cut off for `ttl`, {min(each.ttl for each in scopes)} s"
-    )
+        text = f"{_demotes(others)}, because " + risk.cause
+        yield text, join(_NEXT_LINE, steps.without_pause(risk, others))
 
 
 def _demotes(scopes: Sequence[Scope]) -> str:

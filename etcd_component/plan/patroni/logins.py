@@ -4,23 +4,27 @@ The keys do not show which user Patroni is. So every user of etcd that can write
 declared or not. A user that the update creates does not, because Patroni cannot have it yet.
 """
 
+import itertools
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 
+from etcd_component.advice import database_servers
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.model import ROOT, User, backup, defrag
-from etcd_component.model.words import join_words
+from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import (
-    BESIDE_FILES,
     COPY_FIRST,
     RESUME,
     Certain,
     Possible,
     Risk,
-    copy_files,
+    must_show,
 )
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.types import ClusterPlan
@@ -31,6 +35,7 @@ from etcd_component.shared.patroni.scope import Scope, client_prefix
 
 _EVERYTHING = (Permission.of("readwrite", b"\0", NO_END),)
 _LONGEST_PREFIX = 253
+_LONGEST_STEM = 24
 _Rights = Mapping[str, Collection[Permission]]
 
 
@@ -102,9 +107,10 @@ def _with_pending_password(plan: ClusterPlan) -> set[str]:
 class Logins:
     """This class compares the users that etcd has with those that it has after the update."""
 
-    def __init__(self, plan: ClusterPlan, seen: PatroniView) -> None:
+    def __init__(self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands) -> None:
         """`seen` must have the users and roles."""
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
+        self._commands = commands
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
         self._pending, self._has_begun = _with_pending_password(plan), finishes_edit(plan)
         self._before = _rights(seen.users, seen.roles)
@@ -113,7 +119,7 @@ class Logins:
     def risks(self, scope: Scope) -> Iterator[Risk]:
         """Yield what the update does to the logins and certificates that a scope may use."""
         plan = self._plan
-        writers = [name for name, rights in self._before.items() if _can_run(rights, scope)]
+        writers = self._writers(scope)
         lost = {name: loss for name in writers if (loss := self._loss(name, scope))}
         staying = [name for name in writers if name not in lost]
         if not self._settings.requires_login:
@@ -126,17 +132,40 @@ class Logins:
         else:
             if lost:
                 condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
-                yield Possible(condition, _check_user(f"show {_any_of(staying)}"))
+                yield Possible(condition + self._other_prefixes(scope, lost), _check_login(staying))
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
                 yield Possible(
                     f"the declared password of {_any_of(taken_over)} is not the one in use",
-                    "Compare it with that of `etcd3` in /etc/patroni on a database server",
+                    "On each database server, compare it with `password` below `etcd3` in"
+                    " $PATRONICTL_CONFIG_FILE",
                 )
             if plan.access.root.changes:
-                yield self._of_root(scope, has_other_login=bool(writers))
+                yield self._of_root(scope, staying)
             yield from self._of_revocations(writers)
+
+    def _writers(self, scope: Scope) -> list[str]:
+        """Return the users that a scope may be running with.
+
+        A Citus coordinator, which is group 0, reads all groups in each cycle. A worker gets by with
+        its own keys, although it then cannot report a failover to the coordinator.
+        """
+        able = [name for name, rights in self._before.items() if _can_run(rights, scope)]
+        wide = [name for name in able if self._reads_all_groups(self._before[name], scope)]
+        return wide if wide and scope.prefix.endswith("/0/") else able
+
+    def _reads_all_groups(self, rights: Collection[Permission], scope: Scope) -> bool:
+        return _can_read(rights, client_prefix(scope.prefix, self._prefixes))
+
+    def _suffices(self, user: str, scope: Scope) -> bool:
+        """Tell whether a user can run a scope after the update, and loses no Citus group."""
+        after = self._after[user]
+        before = self._before.get(user, ())
+        did_without = _can_run(before, scope) and not self._reads_all_groups(before, scope)
+        return _can_run(after, scope) and (
+            self._reads_all_groups(after, scope) or (did_without and user in self._writers(scope))
+        )
 
     def _planned_rights(self) -> _Rights:
         cluster, former = self._plan.cluster, self._plan.previous.declared
@@ -152,7 +181,7 @@ class Logins:
     def _loss(self, user: str, scope: Scope) -> _Loss | None:
         if user not in self._after:
             return _Loss.USER
-        if not _can_run(self._after[user], scope):
+        if not self._suffices(user, scope):
             return _Loss.RIGHTS
         if user in self._new_passwords:
             return _Loss.PASSWORD
@@ -199,14 +228,30 @@ class Logins:
         if {*lost.values()} == {_Loss.CERTIFICATE}:
             way = (
                 "leave the revocation out, raise the client's cert_generation, and run `pulumi up`."
-                f" Then {copy_files()}. Revoke the former certificate in the next update"
+                f" Then {self._commands.install([*lost])}. Revoke the former certificate in the"
+                " next update"
             )
         elif not _edits_users(self._plan):
             way = (
                 "this update takes back what was granted by hand, so declare that too. A user that"
                 " is not declared yet needs its present password"
             )
-        return Certain(_causes(lost), self._repair(scope), way, has_begun)
+        cause = _causes(lost) + self._other_prefixes(scope, lost)
+        return Certain(cause, self._repair(scope), way, has_begun)
+
+    def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
+        """Set the scope's prefix beside those that may be meant for it, so that a typo shows."""
+        needed = client_prefix(scope.prefix, self._prefixes)
+        declared = {c.name: c.permission.key for c in self._settings.clients if c.kind == PATRONI}
+        others = [
+            f"{name} has {printable(key)}"
+            for name, key in declared.items()
+            if not needed.startswith(key)
+            and (name in lost or not any(each.startswith(key) for each in self._prefixes))
+        ]
+        return (
+            f" (it needs the prefix {self._prefix(scope)}, but {some_of(others)})" if others else ""
+        )
 
     def _of_authentication(self, scope: Scope, staying: Collection[str]) -> Risk:
         cause = Text("{etcd_auth} turns authentication on")
@@ -214,19 +259,20 @@ class Logins:
             return Possible(
                 "it has no login, because " + cause,
                 "First run `patronictl pause --wait`, because some releases crash even with a"
-                f" login. {_check_user(f'show {_any_of(staying)}')}, and then this update. After"
-                f" the update, run `systemctl restart patroni` there. {RESUME}",
+                f" login. {_check_user(staying)}. Run `systemctl reload patroni` there, and then"
+                f" this update. After the update, {_activate('restart')}. {RESUME}",
+                needs_writes=True,
             )
         repair = self._repair(scope, "restart")
         return Certain(cause + " before it has a user", repair, has_begun=self._has_begun)
 
-    def _of_root(self, scope: Scope, *, has_other_login: bool) -> Risk:
-        if has_other_login:
+    def _of_root(self, scope: Scope, others: Collection[str]) -> Risk:
+        if others:
             condition = "it logs in as root, whose password changes"
-            return Possible(condition, _check_user("not show root"))
+            return Possible(condition, _check_login(others))
         return Certain(
             "root's password changes, and no other user can write the scope",
-            "give each Patroni the new password, and run `systemctl reload patroni`",
+            f"give each Patroni the new password; {_activate('reload')}",
             self._other_client(scope, "a client", "Then repeat the edit"),
             self._has_begun or self._plan.previous.access.is_root_changing,
         )
@@ -242,30 +288,44 @@ class Logins:
             if may_borrow or not holder or holder in writers
         ]
         if serials:
+            other = f"a serial other than {_any_of(serials)}"
             yield Possible(
                 "it still has a certificate that is revoked",
-                f"{BESIDE_FILES}, `openssl x509 -noout -serial -in client.crt` must not"
-                f" show {_any_of(serials)}. {COPY_FIRST}",
+                f"{must_show(database_servers.show_certificate('serial'), other)}. {COPY_FIRST}",
+                renews_files=True,
             )
 
     def _other_client(self, scope: Scope, client: str, last_step: str) -> str:
-        declare = self._declare(scope, client)
-        return (
-            f"to avoid that, undo this edit, {declare}. Next, {_hand_over('reload')}. {last_step}"
-        )
+        return f"to avoid that, undo this edit, {self._declare(scope, client)}. {last_step}"
 
     def _repair(self, scope: Scope, action: str = "reload") -> str:
-        able = {name for name, rights in self._after.items() if _can_run(rights, scope)}
+        able = {name for name in self._after if self._suffices(name, scope)}
         if clients := sorted(able & {each.name for each in self._settings.clients}):
-            return _hand_over(action, clients[0])
+            return self._hand_over(clients[0], action)
         if able:
-            login = f"the login of {_any_of(sorted(able))}"
-            return f"give each Patroni {login}, and run `systemctl {action} patroni`"
-        return f"{self._declare(scope, 'a client')}. Then {_hand_over(action)}"
+            return f"give each Patroni the login of {_any_of(sorted(able))}; {_activate(action)}"
+        return self._declare(scope, "a client", action)
 
-    def _declare(self, scope: Scope, client: str) -> str:
-        prefix = printable(client_prefix(scope.prefix, self._prefixes)[:_LONGEST_PREFIX])
-        return f"declare {client} of kind patroni with the prefix {prefix}, and run `pulumi up`"
+    def _declare(self, scope: Scope, client: str, action: str = "reload") -> str:
+        name = self._free_name(scope)
+        return (
+            f"declare {client} {name} of kind patroni with the prefix {self._prefix(scope)}, and"
+            f" run `pulumi up`. Next, {self._hand_over(name, action)}"
+        )
+
+    def _hand_over(self, client: str, action: str) -> str:
+        return f"{self._commands.install([client])}; {_activate(action)}"
+
+    def _prefix(self, scope: Scope) -> str:
+        return printable(client_prefix(scope.prefix, self._prefixes)[:_LONGEST_PREFIX])
+
+    def _free_name(self, scope: Scope) -> str:
+        """Return a name for a new client of the scope, which no user or role has."""
+        words = re.findall("[a-z0-9]+", self._prefix(scope).split("/")[-2].lower())
+        stem = "-".join(dict.fromkeys(["pg", *words]))[:_LONGEST_STEM].rstrip("-")
+        taken = {*self._seen.users, *self._seen.roles, *self._after}
+        taken |= {each.name for each in self._plan.cluster.all_roles}
+        return next(name for n in itertools.count(2) if (name := f"{stem}-{n}") not in taken)
 
 
 def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
@@ -281,21 +341,28 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
 
 def _can_run(rights: Collection[Permission], scope: Scope) -> bool:
     """Tell whether a user can read the whole scope in one request, and hold its leader's key."""
-    prefix = scope.prefix.encode(errors="surrogateescape")
-    can_read = covers(rights, "read", prefix, prefix_end(prefix))
-    return can_read and covers(rights, "write", prefix + b"leader", prefix + b"leader\0")
+    leader = scope.prefix.encode(errors="surrogateescape") + b"leader"
+    return _can_read(rights, scope.prefix) and covers(rights, "write", leader, leader + b"\0")
 
 
-def _hand_over(action: str, client: str = "NAME") -> str:
-    return f"{copy_files(client)}, and run `systemctl {action} patroni` there"
+def _can_read(rights: Collection[Permission], prefix: str) -> bool:
+    first = prefix.encode(errors="surrogateescape")
+    return covers(rights, "read", first, prefix_end(first))
 
 
-def _check_user(expected: str) -> str:
+def _activate(action: str) -> str:
     return (
-        f"On each database server, `grep -r username /etc/patroni` must {expected} for `etcd3`."
-        " Otherwise copy its client's files there. In both cases, run `systemctl reload patroni`"
-        " there"
+        f"only when `{database_servers.TRY_LOGIN}` prints its table on each server, run"
+        f" `systemctl {action} patroni` there"
     )
+
+
+def _check_user(users: Iterable[str]) -> str:
+    return f"{must_show(database_servers.show('username'), _any_of(users))}. {COPY_FIRST}"
+
+
+def _check_login(users: Iterable[str]) -> str:
+    return f"{_check_user(users)}. In any case, but {_activate('reload')}"
 
 
 def _causes(lost: Mapping[str, _Loss]) -> str:

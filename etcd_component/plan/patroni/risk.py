@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Final
 
-BESIDE_FILES: Final = "In the directory of its certificates on each database server"
 COPY_FIRST: Final = (
-    "Otherwise copy its current files there first. Do the same for vip-manager, and restart that"
+    "Otherwise first install its current files, as `etcd-cluster help patroni` says. If the paths"
+    " of its certificates have changed since it started, restart it in a pause"
 )
 RESUME: Final = (
     "When `patronictl list` shows every member and the Leader, run `patronictl resume` until it"
@@ -15,11 +15,11 @@ RESUME: Final = (
 keys that have not expired yet, so `resume` may come too early. It then fails, but exits with 0."""
 
 
-def copy_files(client: str = "NAME") -> str:
-    """Advise to replace the files in place: Patroni keeps their paths until it restarts."""
+def must_show(command: str, expected: str) -> str:
+    """Word a check of Patroni's configuration. No output never passes it."""
     return (
-        f"write its files with `etcd-cluster client STACK {client} DIR --at PATH`, copy them over"
-        " the former ones in PATH on each database server"
+        f"On each database server, `{command}` must show {expected}. A variable PATRONI_ETCD3_* in"
+        " its unit would override that"
     )
 
 
@@ -45,6 +45,10 @@ class Possible:
     condition: str
     """This clause follows "if"."""
     check: str
+    needs_writes: bool = False
+    """Its steps pause Patroni or change its times, which etcd has to store."""
+    renews_files: bool = False
+    """Its steps replace certificates, which a vip-manager needs too."""
 
 
 Risk = Certain | Possible

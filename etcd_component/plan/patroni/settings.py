@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from etcd_component.advice import database_servers
 from etcd_component.advice.clients import AUTHENTICATION, FIXED_PATRONI, STRICTER_LOGINS
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
@@ -62,6 +63,7 @@ def of_election(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
                 retry=times.tolerated_outage,
             ),
             f"First run `{needed.command}` on a database server, or choose a shorter timeout",
+            needs_writes=True,
         )
 
 
@@ -73,6 +75,7 @@ def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
             f"a restart takes longer than its `retry_timeout` of {scope.retry_timeout} s,"
             " because etcd has no voter to spare",
             "Run `patronictl pause --wait` before the update, and `patronictl resume` after it",
+            needs_writes=True,
         )
 
 
@@ -100,7 +103,8 @@ def _of_release(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
     elif is_new and not all(each.version for each in scope.servers):
         yield Possible(
             f"it is too old for etcd {settings.version}, which its keys do not show",
-            f"On each database server, `patroni --version` must show {FIXED_PATRONI}",
+            f"On each database server, `patroni --version` must show {FIXED_PATRONI}, and Patroni"
+            " must have restarted since that was installed",
         )
 
 
@@ -136,9 +140,10 @@ def _of_limits(plan: ClusterPlan) -> Iterator[Possible]:
             yield Possible(
                 f"`{key}: {value}` {effect}",
                 Text(
-                    "Delete that from {etcd_options}, or watch `journalctl -fu patroni` on a"
-                    " database server during a pause"
+                    "Delete that from {etcd_options}, or try it during a pause, and read {log}",
+                    log=database_servers.LOG,
                 ),
+                needs_writes=True,
             )
 
 

@@ -4,10 +4,13 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice import clients as table
+from etcd_component.advice.database_servers import PREPARE
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
+from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.operations.operations import Operation
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +23,14 @@ class Notice:
     """The text without the steps before the update; empty if it has no others."""
 
 
-def notices(plan: ClusterPlan, *, is_preview: bool, is_judged: bool = False) -> Iterator[Notice]:
+def notices(
+    plan: ClusterPlan,
+    *,
+    is_preview: bool,
+    is_judged: bool = False,
+    seen: PatroniView | None = None,
+    commands: ClientCommands | None = None,
+) -> Iterator[Notice]:
     """Word each need of the plan. With `is_judged`, the checks have spoken for Patroni instead.
 
     An update omits the steps to take before it, unless a primary may depend on them.
@@ -34,14 +44,15 @@ def notices(plan: ClusterPlan, *, is_preview: bool, is_judged: bool = False) -> 
         before = need.before if is_preview or (may_demote and not is_judged) else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
-        earlier = [*_lines("Before the update", before, kinds)]
+        earlier = [*_lines("Before the update", _feasible(before, plan, seen), kinds)]
         later = [*_lines("After the update", need.afterwards, kinds)]
         if not (earlier or later):
             continue
-        hints = []
+        hints: list[str] = []
         if need.changes_files and each.clients:
-            names = join_words(each.clients)
-            hints.append(f"  `etcd-cluster client STACK NAME DIR` writes the files of {names}.")
+            hints += _file_commands(plan, each.clients, commands or ClientCommands())
+        if need in table.USE_PATRONICTL and table.PATRONI in kinds:
+            hints.append(f"  {PREPARE}.")
         if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
             count = plan.cluster.settings.snapshot_count + 1
             hints.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
@@ -66,6 +77,32 @@ def connection_resets(plan: ClusterPlan, seen: PatroniView | None) -> str:
         " update resets the TCP connections from its database servers to etcd, also those of other"
         " programs there. They reconnect, and log a few failed requests."
     )
+
+
+def _feasible(
+    steps: Sequence[table.Step], plan: ClusterPlan, seen: PatroniView | None
+) -> Sequence[table.Step]:
+    """Leave out a pause that is in force already, or that etcd cannot store."""
+    others = [each for each in steps if not each.pauses]
+    # A half-done restore may have stopped the members.
+    is_restoring = Operation.RESTORE in plan.previous.under_way and not (seen and seen.live)
+    if len(others) == len(steps) or is_restoring or (seen and seen.is_paused):
+        return others
+    if seen and seen.write_obstacle:
+        words = f"it cannot be paused while {seen.write_obstacle}, so it may demote its primary"
+        return [*others, table.Step(table.PATRONI, words)]
+    return steps
+
+
+def _file_commands(
+    plan: ClusterPlan, names: Collection[str], commands: ClientCommands
+) -> Iterator[str]:
+    """Give the command for the first client of each kind."""
+    yield "  To write the files, with `--at` for their directory on the client's machines:"
+    for kind in dict.fromkeys(c.kind for c in plan.cluster.settings.clients if c.name in names):
+        first, *others = (each for each in clients_of_kind(plan, kind) if each in names)
+        likewise = f", and likewise for {join_words(others)}" if others else ""
+        yield f"    `{commands.write(first, kind)}`{likewise}"
 
 
 def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> Iterator[str]:

@@ -179,6 +179,12 @@ def can_hook() -> bool:
     return not (is_package or current().invoked.line.is_on("continue-on-error"))
 
 
+def stack_name() -> str:
+    """Return the stack's name for a command line. Only Pulumi Cloud has real organizations."""
+    organization, stack = pulumi.get_organization(), pulumi.get_stack()
+    return f"{organization}/{stack}" if organization and organization != "organization" else stack
+
+
 def _full_stack_name() -> str:
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 

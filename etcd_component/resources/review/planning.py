@@ -14,7 +14,7 @@ from etcd_component.plan.build import plan_stack
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import Run, stack_name
 from etcd_component.resources.messages import display
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -44,6 +44,7 @@ def context(run: Run, *, whole_stack: bool) -> RunContext:
         commands=frozenset(run.commands),
         has_prerequisites=run.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
+        stack=stack_name(),
     )
 
 

@@ -9,6 +9,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, summary_mark
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.drift import DriftObserver
+from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.checks import Stage
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.engine.replace_option import RefusedReplacement
@@ -133,7 +134,13 @@ class Reporter:
         """
         for plan in stack.clusters:
             is_judged = demotions.is_judged(stack, plan)
-            for notice in notices(plan, is_preview=stack.run.is_preview, is_judged=is_judged):
+            for notice in notices(
+                plan,
+                is_preview=stack.run.is_preview,
+                is_judged=is_judged,
+                seen=stack.observed.patroni.get(plan.cluster.name),
+                commands=ClientCommands.of(stack, plan),
+            ):
                 text, left = self.words(notice.text), self.words(notice.afterwards)
                 if notice.need.interrupts:
                     display.warn(text, summary_mark.URGENT, afterwards=left)

@@ -14,6 +14,7 @@ from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, Unreachable
+from etcd_component.etcd_api.members import parse_alarms
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.patroni import reader, search
 from etcd_component.shared.patroni.scope import Reading
@@ -66,6 +67,14 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         """Fetch etcd's users and roles after a reading that has succeeded. Raises ApiError."""
         assert self._session is not None
         return access.fetch(self._session)
+
+    def alarms(self) -> set[str]:
+        """Return the kinds of raised alarms after a reading; none if they cannot be read."""
+        with contextlib.suppress(ApiError):
+            if self._session:
+                answer = self._session("maintenance/alarm", {"action": "GET"})
+                return {each.kind for each in parse_alarms(answer)}
+        return set()
 
     def _close(self) -> None:
         if self._session:

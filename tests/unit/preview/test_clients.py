@@ -176,7 +176,7 @@ def test_an_update_repeats_the_steps_before_it_only_for_patronis_sake():
         for each in found(alone, used(clients=(VIP,), revoked=("1f",)), is_preview=False)
     )
     assert "then run `patronictl resume`" in update.text
-    assert update.text.endswith("writes the files of pg and vip.")
+    assert "`etcd-cluster client vip ./vip --at /etc/vip-manager`" in update.text
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,7 @@ def test_a_restore_leaves_new_endpoints_to_its_update():
 def test_a_new_password_concerns_only_its_client():
     notice, _ = found(used(), used(clients=(replace(PG, password_generation=2), VIP)))
     assert notice.text.startswith("Clients of cluster etcd: passwords of users change (pg).")
-    assert "Patroni: reload it" in notice.text
+    assert "run `systemctl reload patroni`" in notice.text
     assert "vip" not in notice.text
 
 

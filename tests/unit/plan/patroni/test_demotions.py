@@ -56,7 +56,7 @@ def test_preview_and_update_refuse_and_warn_alike(is_preview):
 def test_a_paused_scope_passes_with_the_steps_before_resume():
     stack = planned(used(), ROTATED, scope(paused=True))
     assert verdict(stack) == POSSIBLE
-    assert all(word in said(stack) for word in ("reload patroni", "resume", "vip-manager"))
+    assert all(word in said(stack) for word in ("reload patroni", "resume"))
 
 
 def test_every_live_member_must_show_the_pause():

@@ -203,17 +203,18 @@ def test_an_adoption_is_refused_only_if_its_upgrade_outdates_patroni(expected, f
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("rename", "declare a second client of kind patroni with the prefix /pg/main/"),
+        ("rename", "declare a second client pg-main-2 of kind patroni with the prefix /pg/main/"),
         (
             "rename",
-            "After the update, write its files with `etcd-cluster client STACK pg2 DIR --at",
+            "After the update, write its files with `etcd-cluster client pg2 ./pg2 --at",
         ),
         ("removal", "After the update, declare a client"),
         ("certificate in use", "Revoke the former certificate in the next update"),
         ("upgrade, old Patroni", "first run `patronictl pause --wait`, update Patroni to 4.1.3"),
-        ("port", "vip-manager drops the address once Patroni has been cut off for `ttl`, 30 s"),
+        ("port", "`systemctl restart patroni` there, on the primary first"),
+        ("TLS", "must show TLSv1.3."),
         ("one of two clients", "must show pg2"),
-        ("unknown certificate", "must not show 1F"),
+        ("unknown certificate", "must show a serial other than 1F"),
         ("election", "`patronictl edit-config -s retry_timeout=36 -s ttl=82`"),
     ],
 )

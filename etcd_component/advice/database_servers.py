@@ -1,0 +1,57 @@
+"""Commands for a database server that hold wherever its Patroni keeps its files.
+
+Debian and Autobase give Patroni one file, Pigsty a link, and others a directory. Files beside
+those may be unused, so a check starts from the path in Patroni's unit, and from no name of ours.
+"""
+
+from __future__ import annotations
+
+DIRECTORY = "/etc/patroni/etcd"
+"""The manual puts the files of Patroni's client here."""
+
+FIND_CONFIGURATION = (
+    "export PATRONICTL_CONFIG_FILE="
+    r"$(systemctl show -p ExecStart patroni | grep -oP '\S+(?= ; ignore)')"
+)
+PREPARE = f"On a database server, begin as root with `{FIND_CONFIGURATION}`"
+WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
+"""A message with a single command has this in the place of `PREPARE`."""
+EACH_GROUP = "in each scope and Citus group"
+"""A pause and the dynamic configuration belong to one group, by default that of the server."""
+
+TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
+"""It fails for a wrong password, and for a key that only root can read. A reload shows neither."""
+LOG = (
+    "`journalctl -u patroni -n 50`, and any patroni.log in its `log.dir`, such as /pg/log/patroni"
+    " or /var/log/patroni"
+)
+INSTALL = (
+    "copy them there on each database server, for the owner postgres, and put their `etcd3` into"
+    " Patroni's configuration unless a link does that (other paths of certificates need a restart"
+    " of Patroni in a pause)"
+)
+"""This follows a command with `--at`. Patroni keeps those paths over a reload."""
+
+# Patroni merges the files of a directory in byte order, and the last value of a key wins.
+_AWK = (
+    "find -L ${PATRONICTL_CONFIG_FILE:?} -maxdepth 1 -name '*.y*ml' | LC_ALL=C sort"
+    " | xargs awk '/^[a-z]/{s=$1}"
+)
+SHOW_HOSTS = (
+    _AWK + ' $1~/:$/{h=s $1~/^etcd3:hosts?:/; if(h)v=""} h{sub(/#.*/,""); v=v $0} END{print v}\''
+)
+
+
+def show(key: str) -> str:
+    """Return the command that prints a value of `etcd3`, which must be one word."""
+    return f'{_AWK} s $1=="etcd3:{key}:"{{v=$2}} END{{print v}}\''
+
+
+def show_certificate(field: str) -> str:
+    """Return the command that prints the `issuer` or `serial` of Patroni's certificate."""
+    return f"{show('cert')} | xargs openssl x509 -noout -{field} -in"
+
+
+def show_trusted() -> str:
+    """Return the command that prints the CAs that Patroni trusts."""
+    return f"{show('cacert')} | xargs openssl storeutl -noout -text | grep Subject:"

@@ -1,0 +1,91 @@
+"""The steps against a risk, fitted to what the cluster and its scopes allow now."""
+
+from collections.abc import Sequence
+
+from etcd_component.advice.clients import VIP_MANAGER
+from etcd_component.advice.database_servers import PREPARE
+from etcd_component.model.words import join_words
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.scope import Reading, Scope, client_prefix
+
+
+class Instructions:
+    """The advice for one cluster. Each method returns lines without their last full stop."""
+
+    def __init__(self, stack: StackPlan, plan: ClusterPlan) -> None:
+        """Take what the review has seen of the cluster."""
+        self._plan = plan
+        self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(Reading()))
+
+    def check(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
+        """Say how to rule a risk out."""
+        is_paused = bool(scopes) and all(each.stays_paused for each in scopes)
+        if risk.needs_writes and self._seen.write_obstacle and not is_paused:
+            return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
+        check = risk.check
+        if risk.renews_files and (vip_manager := self._vip_manager(scopes)):
+            check += f". {vip_manager} needs its current files too, and a restart"
+        return [check, self._where(scopes if risk.needs_writes else ())]
+
+    def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
+        """Say how to make a refused edit without a demotion."""
+        if self._seen.write_obstacle:
+            later = f"{self._no_pause}, so first end that without this edit"
+            is_open = risk.safe_way and not risk.safe_way_pauses
+            return [risk.safe_way, PREPARE, self._no_pause] if is_open else [later]
+        after = self._after_pause(risk, scopes)
+        pause = f"run `patronictl pause --wait`, and then this update. {after}"
+        lines = [risk.safe_way or f"first {pause}"]
+        if risk.safe_way and not risk.safe_way_pauses:
+            lines.append(f"Or {pause}")
+        return [*lines, self._where(scopes)]
+
+    def in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
+        """Say what must happen before the pause ends."""
+        return [self._after_pause(risk, scopes), self._where(scopes)]
+
+    def without_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
+        """Say how to get the primaries back that an update is allowed to demote."""
+        repair = f"After the update, {risk.repair}"
+        if self._seen.write_obstacle:
+            return [f"{self._no_pause}. {repair}", PREPARE]
+        pause = "If you still can, run `patronictl pause --wait` first"
+        return [f"{pause}. {repair}. {RESUME} if you have paused it", self._where(scopes)]
+
+    @property
+    def _no_pause(self) -> str:
+        return f"Patroni cannot be paused or given other times while {self._seen.write_obstacle}"
+
+    def _after_pause(self, risk: Certain, scopes: Sequence[Scope]) -> str:
+        steps = f"After the update, {risk.repair}. {RESUME}"
+        if vip_manager := self._vip_manager(scopes):
+            ttl = min(each.ttl for each in scopes)
+            steps += f". {vip_manager} drops the address once Patroni has been cut off for `ttl`"
+            steps += f", {ttl} s"
+        return steps
+
+    def _vip_manager(self, scopes: Sequence[Scope]) -> str:
+        """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
+        settings = self._plan.cluster.settings
+        keys = (each.permission.key for each in settings.clients if each.kind == VIP_MANAGER)
+        if any(key.startswith(scope.prefix) for key in keys for scope in scopes):
+            return VIP_MANAGER
+        return f"Any {VIP_MANAGER}" if settings.pigsty_paths or self._plan.adoption else ""
+
+    def _where(self, scopes: Sequence[Scope]) -> str:
+        """Say how `patronictl` reaches all of these scopes. It changes one group at a time."""
+        prefixes = {each.prefix for each in self._seen.reading.scopes}
+        whole = {each.prefix: client_prefix(each.prefix, prefixes) for each in scopes}
+        groups = sorted({int(own.split("/")[-2]) for own in whole if whole[own] != own})
+        words = PREPARE
+        if len({*whole.values()}) > 1:
+            words += ". Take the steps in each scope"
+        if groups:
+            flags = join_words(f"`--group {each}`" for each in groups)
+            words += (
+                ". With Citus, patronictl pauses, resumes or edits only one group, so run it once"
+                f" for each, with {flags}"
+            )
+        return words

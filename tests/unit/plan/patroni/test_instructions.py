@@ -1,0 +1,118 @@
+"""Advice has the names that the update knows, and only steps that can work now."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Client, Permission, Restore
+from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import demotions
+from etcd_component.preview.changes.clients import notices
+from etcd_component.shared.patroni.scope import Reading
+from tests.unit.checking import having_seen, in_run
+from tests.unit.demotions import CERTAIN, HARMLESS, PG, client, planned, said, scope, used, verdict
+from tests.unit.models import with_all
+
+GROUPS = scope("main/0"), scope("main/1")
+ROTATED, NEW_PORT = client(password_generation=2), with_all(used(), client_port=2389)
+
+
+def with_prefix(prefix, name="pg"):
+    return Client(name, "patroni", Permission("readwrite", "prefix", prefix))
+
+
+def noticed(stack, seen=None):
+    (plan,) = stack.clusters
+    shown = notices(plan, is_preview=True, seen=seen, commands=ClientCommands.of(stack, plan))
+    return "\n".join(each.text for each in shown)
+
+
+@pytest.mark.parametrize("groups", [GROUPS, GROUPS[:1]])
+def test_a_citus_client_cannot_be_narrowed_to_its_group(groups):
+    stack = planned(used(), used(clients=(with_prefix("/pg/main/0/"),)), *groups)
+    assert verdict(stack) == CERTAIN
+    assert "scope" + ("s main/0 and" if groups[1:] else " main/0,") in said(stack)
+    assert "it needs the prefix /pg/main/, but pg has /pg/main/0/" in said(stack)
+
+
+def test_a_narrow_second_client_does_not_save_the_coordinator():
+    narrow = with_prefix("/pg/main/0/", "narrow")
+    both = used(clients=(PG, narrow))
+    assert verdict(planned(both, used(clients=(narrow,)), GROUPS[0])) == CERTAIN
+    assert verdict(planned(both, used(), GROUPS[0])) == HARMLESS
+
+
+def test_a_worker_that_already_has_a_narrow_client_stays_guarded():
+    both = used(clients=(PG, with_prefix("/pg/main/1/", "worker")))
+    assert "scope main/1 if it logs in as worker" in said(planned(both, used(), *GROUPS))
+
+
+def test_each_citus_group_is_paused():
+    assert "`--group 0` and `--group 1`" in said(planned(used(), ROTATED, *GROUPS))
+    assert "--group" not in said(planned(used(), ROTATED))
+
+
+@pytest.mark.parametrize("name", ["pg", "renamed"])
+def test_a_typo_shows_both_prefixes(name):
+    stack = planned(used(), used(clients=(with_prefix("/pg/mian/", name),)))
+    assert f"it needs the prefix /pg/main/, but {name} has /pg/mian/" in said(stack)
+
+
+@pytest.mark.parametrize("after", [ROTATED, NEW_PORT])
+def test_the_command_for_the_files_is_complete(after):
+    stack = in_run(planned(used(), after), stack="acme/prod")
+    command = "`etcd-cluster client acme/prod pg ./pg --at /etc/patroni/etcd"
+    shared = in_run(stack, stack="acme/prod", declared=(replace(used(), name="other"),))
+    for words in (said, noticed):
+        assert f"{command}`" in words(stack)
+        assert f"{command} --cluster etcd`" in words(shared)
+
+
+@pytest.mark.parametrize("watched", ["main", "other"])
+@pytest.mark.parametrize("edit", [{"revoked": ("1f",)}, {}])
+def test_only_a_vip_manager_of_the_scope_is_named(watched, edit):
+    vip = Client("vip", "vip-manager", Permission("read", "key", f"/pg/{watched}/leader"))
+    after = used(clients=(PG if edit else replace(PG, password_generation=2), vip), **edit)
+    assert ("vip-manager" in said(planned(used(clients=(PG, vip)), after))) == (watched == "main")
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        (used(), ROTATED),
+        (used(), NEW_PORT),
+        (used(), with_all(used(accept_demotion=("main",)), client_port=2389)),
+        (used(1), used(1, log_level="warn")),
+        (used(), used(election_timeout=15000)),
+        (used(version="3.6.8"), used(), scope(version="4.0.7")),
+    ],
+)
+def test_a_full_etcd_is_asked_to_store_nothing(edit):
+    stack = planned(*edit)
+    seen = replace(stack.observed.patroni["etcd"], alarms={"NOSPACE"})
+    full = having_seen(stack, patroni={"etcd": seen})
+    assert verdict(full) == verdict(stack)
+    assert "NOSPACE" in said(full)
+    for command in ("patronictl pause", "edit-config"):
+        assert command not in said(full) + noticed(full, seen)
+
+
+@pytest.mark.parametrize(
+    ("seen", "pauses"),
+    [
+        (None, True),
+        (PatroniView(Reading((scope(),))), True),
+        (PatroniView(Reading((scope(paused=True), scope("other")))), True),
+        (PatroniView(Reading((scope(paused=True),), skipped=("/a/",))), True),
+        (PatroniView(Reading((scope(paused=True),))), False),
+        (PatroniView(Reading((scope(),), is_stale=True)), False),
+        (PatroniView(Reading((scope(),)), alarms={"NOSPACE"}), False),
+    ],
+)
+def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
+    stack = planned(used(), used(restore=Restore(1, "latest")))
+    assert demotions.needs_keys(*stack.clusters, is_preview=True)
+    assert not demotions.needs_keys(*stack.clusters, is_preview=False)
+    assert ("patronictl pause" in noticed(stack, seen)) == pauses
+    assert "patronictl resume" in noticed(stack, seen)
