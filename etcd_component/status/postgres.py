@@ -78,4 +78,4 @@ def _of_unused_clients(view: PostgresView) -> Iterator[Finding]:
         if not (is_used or prefix.startswith(view.reading.skipped)):
             scope = Scope(prefix, name=prefix)
             yield from rejection_findings(scope, view, is_cut_off=True)
-            yield missing_keys.unused_finding(scope)
+            yield missing_keys.unused_finding(scope, view)

@@ -9,6 +9,7 @@ from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.database_servers import DIRECTORY, INSTALL
 from etcd_component.model.words import some_of
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.scope import Scope
 
 _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
 """The manual has these directories for the files."""
@@ -45,6 +46,29 @@ class ClientCommands:
             f"write its files with `{self.write(first, PATRONI)}` (keep any other `--at` that you"
             f" use{likewise}), {INSTALL}"
         )
+
+    def renew(self, plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
+        """Advise to replace the certificates on the database servers of these scopes."""
+        clients = [
+            each.name
+            for each in plan.cluster.settings.clients
+            if each.kind == PATRONI
+            and any(s.prefix.startswith(each.permission.key) for s in scopes)
+        ]
+        own = "replace the files that `cacert`, `cert` and `key` name on each database server"
+        words = f"for Patroni, {self.install(clients) if clients else own}"
+        if subject := vip_manager(plan, scopes):
+            words += f". {subject} needs its current files too, and a restart"
+        return words
+
+
+def vip_manager(plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
+    """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
+    settings = plan.cluster.settings
+    keys = (each.permission.key for each in settings.clients if each.kind == VIP_MANAGER)
+    if any(key.startswith(scope.prefix) for key in keys for scope in scopes):
+        return VIP_MANAGER
+    return f"Any {VIP_MANAGER}" if settings.pigsty_paths or plan.adoption else ""
 
 
 def clients_of_kind(plan: ClusterPlan, kind: str) -> list[str]:

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from etcd_component.advice.clients import VIP_MANAGER
 from etcd_component.advice.database_servers import PREPARE
 from etcd_component.model.words import join_words
+from etcd_component.plan.access.client_commands import vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -25,8 +25,8 @@ class Instructions:
         if risk.needs_writes and self._seen.write_obstacle and not is_paused:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
         check = risk.check
-        if risk.renews_files and (vip_manager := self._vip_manager(scopes)):
-            check += f". {vip_manager} needs its current files too, and a restart"
+        if risk.renews_files and (subject := vip_manager(self._plan, scopes)):
+            check += f". {subject} needs its current files too, and a restart"
         return [check, self._where(scopes if risk.needs_writes else ())]
 
     def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
@@ -60,19 +60,11 @@ class Instructions:
 
     def _after_pause(self, risk: Certain, scopes: Sequence[Scope]) -> str:
         steps = f"After the update, {risk.repair}. {RESUME}"
-        if vip_manager := self._vip_manager(scopes):
+        if subject := vip_manager(self._plan, scopes):
             ttl = min(each.ttl for each in scopes)
-            steps += f". {vip_manager} drops the address once Patroni has been cut off for `ttl`"
+            steps += f". {subject} drops the address once Patroni has been cut off for `ttl`"
             steps += f", {ttl} s"
         return steps
-
-    def _vip_manager(self, scopes: Sequence[Scope]) -> str:
-        """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
-        settings = self._plan.cluster.settings
-        keys = (each.permission.key for each in settings.clients if each.kind == VIP_MANAGER)
-        if any(key.startswith(scope.prefix) for key in keys for scope in scopes):
-            return VIP_MANAGER
-        return f"Any {VIP_MANAGER}" if settings.pigsty_paths or self._plan.adoption else ""
 
     def _where(self, scopes: Sequence[Scope]) -> str:
         """Say how `patronictl` reaches all of these scopes. It changes one group at a time."""

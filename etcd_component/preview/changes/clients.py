@@ -10,7 +10,6 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.shared.operations.operations import Operation
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +84,7 @@ def _feasible(
     """Leave out a pause that is in force already, or that etcd cannot store."""
     others = [each for each in steps if not each.pauses]
     # A half-done restore may have stopped the members.
-    is_restoring = Operation.RESTORE in plan.previous.under_way and not (seen and seen.live)
+    is_restoring = plan.restore and plan.restore.begun_at and not (seen and seen.live)
     if len(others) == len(steps) or is_restoring or (seen and seen.is_paused):
         return others
     if seen and seen.write_obstacle:

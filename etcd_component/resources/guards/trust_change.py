@@ -64,7 +64,10 @@ class TrustGuard:
                 display.warn(f"{plan.place}: {outcomes.unproven(name, error)}")
         except outcomes.StopError as stop:
             sdk.show_errors_once()
-            text = render(stop.message(name, restarts=self._restarts), plan.cluster.terms)
+            is_shared = len(run.current().clusters) > 1
+            new_files = stop.new_files(plan, run.stack_name(), is_shared=is_shared)
+            message = stop.message(name, restarts=self._restarts, new_files=new_files)
+            text = render(message, plan.cluster.terms)
             raise display.run_error(f"{plan.place}: {text}") from None
 
 

@@ -94,14 +94,15 @@ def _pause(move: Move) -> Iterator[Finding]:
             "it is not paused in the old etcd, where a replica is promoted once the primary leaves",
             by_hand(
                 Action.OTHER,
-                "run `patronictl pause --wait` on a server that still uses the old etcd",
+                "run `patronictl pause --wait` on one of its servers that still uses the old etcd",
             ),
         )
     if move.arrived and not _is_paused(move.new):
         yield Finding(
             "the pause has not carried over to the new cluster",
             by_hand(
-                Action.OTHER, "run `patronictl pause --wait` on a server that uses the new cluster"
+                Action.OTHER,
+                "run `patronictl pause --wait` on one of its servers that uses the new cluster",
             ),
         )
     elif move.new.is_paused is False:

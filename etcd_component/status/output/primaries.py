@@ -5,6 +5,7 @@ import time
 from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.patroni.discovery import discovery_seconds
@@ -102,7 +103,7 @@ def _trouble(old: Scope, new: Scope, *, has_stopped: bool) -> str:
         return (
             f"is paused, and {leader.name} no longer renews the leader's key. Run `patronictl"
             " resume` only when `patronictl list` shows every member and the leader, and their"
-            " logs show no errors of etcd"
+            f" logs show no errors of etcd; {WITH_CONFIGURATION}"
         )
     if not new.leading:
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"

@@ -2,17 +2,15 @@
 
 from collections.abc import Sequence
 
+from etcd_component.advice import database_servers
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import NO_SUITE, NO_VERSION
 from etcd_component.shared.patroni.scope import Scope
 
-_COPY = (
-    "write the client's files as before (`etcd-cluster client STACK NAME DIR`), copy them over"
-    " those on each database server, and reload Patroni; do the same for any vip-manager, and"
-    " restart it"
-)
 UNLOGGED = "etcd's log level hides whether they do"
 """The detail of a rejection that is only inferred from a connection that came back."""
 
@@ -24,13 +22,19 @@ class UnprovenError(Exception):
 class StopError(Exception):
     """The next member must not change, because these scopes may depend on it."""
 
-    def __init__(self, scopes: Sequence[Scope], evidence: str, step: Manual) -> None:
-        """After the `step`, the update can go on."""
+    def __init__(self, scopes: Sequence[Scope], evidence: str, step: Manual | None) -> None:
+        """After the `step`, the update can go on. Without one, the clients need their files."""
         super().__init__(evidence)
         self.scopes, self.evidence, self.step = scopes, evidence, step
 
-    def message(self, member: str, *, restarts: bool) -> str:
-        """Return the error of an update that stops before this member."""
+    def new_files(self, plan: ClusterPlan, stack: str, *, is_shared: bool) -> str:
+        """Say how the scopes get their current files. A shared stack has other clusters too."""
+        return ClientCommands(stack, plan.cluster.name if is_shared else "").renew(
+            plan, self.scopes
+        )
+
+    def message(self, member: str, *, restarts: bool, new_files: str) -> str:
+        """Return the error of a stop before this member. `new_files` says how to renew those."""
         names = join_words(each.name for each in self.scopes)
         return Text(
             "the update stops before {member} {changes}, or Patroni demotes its primary in scope"
@@ -40,7 +44,11 @@ class StopError(Exception):
             names=some_of(each.name for each in self.scopes),
             evidence=self.evidence,
             caution=" Restart no member by hand." if restarts else "",
-            fix=Remedy("{step}. Then run {up} again", step=self.step, up=UP)
+            fix=Remedy(
+                "{step}. Then run {up} again",
+                step=self.step or Manual(Action.OTHER, new_files),
+                up=UP,
+            )
             + Text(". To go on regardless, add {names} to {etcd_accept_demotion}", names=names),
         )
 
@@ -52,7 +60,7 @@ class RejectedError(StopError):
         self, scopes: Sequence[Scope], member: str, hosts: Sequence[str], detail: str
     ) -> None:
         """`detail` is that of a `Rejection`."""
-        step = Manual(Action.OTHER, _COPY)
+        step = None
         if detail in {NO_VERSION, NO_SUITE}:
             step = Manual(Action.UNDO_EDIT, Text("undo the edit of {etcd_options}"))
         fail = "may fail" if detail == UNLOGGED else "fail"
@@ -65,7 +73,10 @@ class SilentError(StopError):
 
     def __init__(self, scopes: Sequence[Scope]) -> None:
         """Their leaders renewed when the change began."""
-        look = "correct what Patroni's log reports, until `patronictl list` shows a leader"
+        look = (
+            f"read {database_servers.LOG}, and correct what Patroni reports, until the status"
+            " calls PostgreSQL healthy"
+        )
         super().__init__(
             scopes, "its leader has stopped renewing its lease", Manual(Action.LOOK, look)
         )
@@ -75,5 +86,7 @@ def unproven(member: str, reason: Exception) -> str:
     """Return the warning of an update that goes on with this member."""
     return (
         f"{member} changes without proof that Patroni can connect afterwards ({reason}). If it"
-        " cannot, it demotes its primary. Check with `patronictl list` on each database server"
+        " cannot, it demotes its primary. "
+        f"Afterwards, `{database_servers.TRY_LOGIN}` must print its table on each server."
+        f" {database_servers.PREPARE}"
     )

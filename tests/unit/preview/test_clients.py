@@ -184,11 +184,11 @@ def test_an_update_repeats_the_steps_before_it_only_for_patronis_sake():
     [
         ({"clients": (PG,)}, False),
         ({"clients": (PG, VIP)}, True),
-        ({"clients": ()}, True),
+        ({"clients": ()}, False),
         ({"clients": (PG,), "pigsty_paths": True}, True),
     ],
 )
-def test_a_program_is_named_unless_the_inventory_shows_that_it_is_not_used(settings, is_named):
+def test_vip_manager_is_named_only_with_a_sign_of_it(settings, is_named):
     (notice,) = found(used(**settings), used(**settings, restore=Restore(1, file="a")))
     assert ("vip-manager: restart it" in notice.text) == is_named
 

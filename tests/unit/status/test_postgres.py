@@ -271,3 +271,19 @@ def test_stale_or_skipped_keys_do_not_show_that_there_is_no_scope(well, seen):
     ):
         assert found(result) == key
         assert "PostgreSQL: UNKNOWN" in text(result)
+
+
+def test_a_typo_in_a_prefix_is_shown_beside_the_scope(seen):
+    seen = replace(seen, cluster=replace(seen.cluster, patroni_clients={"pg": "/pg/mian/"}))
+    shown = words(report(seen, MAIN))
+    assert "It has keys below /pg/main/, for which no client" in shown
+    assert "if /pg/mian/ is a typo" in shown
+
+
+def test_a_citus_group_is_resumed_by_its_number(seen):
+    groups = (replace(MAIN, prefix=f"/pg/main/{n}/", is_paused=bool(n)) for n in range(2))
+    assert "`patronictl resume --group 1` (give patronictl `-c`" in words(report(seen, *groups))
+
+
+def test_patronis_log_may_be_a_file(seen):
+    assert "patroni.log in its `log.dir`" in words(report(seen, QUIET))

@@ -200,7 +200,9 @@ def test_it_says_when_it_cannot_see_or_move_the_primary():
 
 @pytest.mark.parametrize(("detail", "fix"), [(REVOKED, "copy them"), (NO_VERSION, "undo the edit")])
 def test_the_error_has_two_ways_out(detail, fix):
-    text = RejectedError([MAIN], "etcd-1", ["primary"], detail).message("etcd-2", restarts=True)
+    text = RejectedError([MAIN], "etcd-1", ["primary"], detail).message(
+        "etcd-2", restarts=True, new_files="copy them"
+    )
     assert fix in text
     assert text.endswith("add main to etcd_accept_demotion")
 

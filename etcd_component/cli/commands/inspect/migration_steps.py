@@ -12,13 +12,13 @@ _STEPS = """\
 Take these steps in this order; `etcd-cluster help move-patroni` has the commands:
   1. Check that Patroni is new enough for the new cluster, as that page says.
   2. Put the inventory into a stack, and run `pulumi up`. The old etcd keeps running.
-  3. Run `patronictl pause --wait` for each scope. Without the pause you get TWO PRIMARIES.
+  3. Run `patronictl pause --wait` in each scope and Citus group, or you get TWO PRIMARIES.
   4. If other programs need their keys, stop them, and restore a snapshot as that page says.
   5. Give Patroni its client's files, and restart it: the primary first, then each replica.
-     Then do the same for vip-manager and other programs.
+     Then do the same for any other program that uses the old etcd.
   6. Repeat this until it succeeds, with the number of each scope's servers, stopped ones too:
 {checks}
-  7. Only then run `patronictl resume`.
+  7. Only then run `patronictl resume` wherever you have paused.
   8. Stop and disable the old etcd, once no unit depends on it: systemd would stop that too.
 """
 

@@ -78,5 +78,7 @@ def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
             limit=times.tolerated_outage,
             unless=" unless all its members answer" if scope.is_failsafe else "",
         )
-        remedy = by_hand(Action.OTHER, f"on a server of {scope.name}, run `{advised.command}`")
+        remedy = by_hand(
+            Action.OTHER, f"on a server of {scope.name}, {view.reconfigure(scope, advised.command)}"
+        )
         yield Finding(SHORT_TIMES, problem, remedy, scope.name, note=scope.is_failsafe)

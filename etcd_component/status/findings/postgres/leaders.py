@@ -3,11 +3,13 @@
 import re
 from collections.abc import Iterator
 
+from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
 from etcd_component.etcd_api.versions import lists_members_without_login
-from etcd_component.model.words import join_words
+from etcd_component.model.words import join_words, some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import Finding
@@ -77,7 +79,8 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         yield Finding(kind, problem, by_hand(Action.LOOK, look), scope.name, alternative=retire)
     if scope.is_paused:
         # A replica that resumes while the primary is cut off would promote itself beside it.
-        resume = "once `patronictl list` shows every member and the Leader, run `patronictl resume`"
+        resume = "once `patronictl list` shows every member and the Leader, "
+        resume += view.reconfigure(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
         yield Finding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
 
@@ -87,6 +90,9 @@ def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
     # etcd logs no denied read, so only the roles can show that a client has lost its rights.
     is_locked = view.observation.status.rbac and not view.access.writers(scope.prefix)
     rights = ", and no client has the right to its keys" if is_locked else ""
+    if is_locked and view.unused_prefixes:
+        needed, unused = printable(view.needed_prefix(scope)), some_of(view.unused_prefixes)
+        rights += f" (it needs the prefix {needed}, but a client has {unused})"
     if not scope.servers:
         return NO_MEMBERS, f"it has no leader, as all members have gone silent{rights}"
     if not scope.is_live:
@@ -104,7 +110,7 @@ def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
 
 def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     verb = "start Patroni if it is stopped, and read" if kind in CUT_OFF else "read"
-    look = f"on the servers of {scope.name}, {verb} `journalctl -u patroni -n 50`"
+    look = f"on the servers of {scope.name}, {verb} {database_servers.LOG}"
     # The release has expired with the members' keys, and etcd does not log this cause.
     versions = filter(None, (row.observed.version for row in view.etcd.rows))
     is_strict = view.observation.status.rbac and not all(map(lists_members_without_login, versions))

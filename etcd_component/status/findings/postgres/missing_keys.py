@@ -2,10 +2,12 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
 from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import Finding
@@ -32,7 +34,10 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
         problem = (
             f"Patroni's keys cannot be read: {reading.error or 'no quorum has confirmed them'}"
         )
-        look = by_hand(Action.LOOK, "run `patronictl list` on a database server")
+        look = by_hand(
+            Action.LOOK,
+            f"run `patronictl list` on a database server; {database_servers.WITH_CONFIGURATION}",
+        )
         yield Finding(UNREADABLE, problem, NO_REMEDY if view.etcd.exit else look)
     elif reading.error or (reading.is_stale and not reading.scopes):
         yield Finding(
@@ -45,8 +50,12 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
         yield Finding(NOT_SEARCHED, problem, note=True)
 
 
-def unused_finding(scope: Scope) -> Finding:
+def unused_finding(scope: Scope, view: PostgresView) -> Finding:
     """Note a declared prefix that has no keys."""
     check = f"if Patroni runs, check its `scope` and `namespace`, and that it is {FIXED_PATRONI}"
     problem = "a client is declared for it, but Patroni has written no keys yet"
+    needed = {view.needed_prefix(each) for each in view.reading.scopes}
+    if orphans := sorted(printable(each) for each in needed if not view.clients(each)):
+        problem += f". It has keys below {some_of(orphans)}, for which no client is declared"
+        check = f"correct the client's `prefix` if {scope.prefix} is a typo. Otherwise, {check}"
     return Finding(NO_KEYS, problem, by_hand(Action.LOOK, check), scope.name, note=True)

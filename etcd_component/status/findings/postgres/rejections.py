@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice import database_servers
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
@@ -96,7 +97,7 @@ def _described(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> 
 
 
 def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
-    clients = view.clients(scope.prefix)
+    clients = view.clients(view.needed_prefix(scope)) or view.clients(scope.prefix)
     if rejection.kind == HANDSHAKE and rejection.detail.endswith("in common"):
         undo = Manual(Action.UNDO_EDIT, "allow the former TLS versions and cipher suites again")
         up = view.command(UP.line)
@@ -109,10 +110,12 @@ def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
         )
         return Remedy("{connect}", connect=Manual(Action.OTHER, words))
     name = rejection.client if rejection.client in clients else clients[0]
-    write = view.command(f"etcd-cluster client {name} ./{name} --at /etc/patroni/etcd")
+    write = view.command(f"etcd-cluster client {name} ./{name} --at {database_servers.DIRECTORY}")
     copy = (
         f"on each server of {scope.name}, the last primary first, replace Patroni's certificates"
-        " and login with these files, and run `systemctl reload patroni`, or start it"
+        " and login with these files, and run `systemctl reload patroni`, or start it. If"
+        " the paths of its certificates change, it needs a restart, which stops PostgreSQL unless"
+        " the scope is paused"
     )
     if rejection.kind == HANDSHAKE and "vip-manager" in view.etcd.cluster.client_kinds:
         copy += ". vip-manager connects from there too: if its files are outdated, replace them"

@@ -3,9 +3,10 @@
 from dataclasses import dataclass
 from functools import cached_property
 
+from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.advice.remedy import Command, Step
 from etcd_component.shared.diagnosis.rejections import Rejection
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import Reading, Scope, client_prefix
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.results import Observation, Report
@@ -57,6 +58,23 @@ class PostgresView:
         declared = self.etcd.cluster.patroni_clients
         names = (name for name in declared if prefix.startswith(declared[name]))
         return tuple(sorted(names, key=lambda name: (-len(declared[name]), name)))
+
+    def needed_prefix(self, scope: Scope) -> str:
+        """Return the prefix that a client of the scope must have."""
+        return client_prefix(scope.prefix, {each.prefix for each in self.reading.scopes})
+
+    @cached_property
+    def unused_prefixes(self) -> list[str]:
+        """Return the declared prefixes that have no scope."""
+        declared, scopes = {*self.etcd.cluster.patroni_clients.values()}, self.reading.scopes
+        return sorted(p for p in declared if not any(s.prefix.startswith(p) for s in scopes))
+
+    def reconfigure(self, scope: Scope, command: str) -> str:
+        """Advise a command of patronictl that writes the configuration of a scope or group."""
+        if self.needed_prefix(scope) != scope.prefix:
+            command += f" --group {scope.prefix.split('/')[-2]}"
+        later = " after etcd takes writes again" if self.etcd.raised else ""
+        return f"run `{command}`{later} ({WITH_CONFIGURATION})"
 
     def command(self, line: str) -> Step:
         """Return a local command that reaches this cluster and no other."""

@@ -10,6 +10,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import Reading
+from etcd_component.status.trust_change.outcomes import StopError
 from tests.unit.checking import having_seen, in_run
 from tests.unit.demotions import CERTAIN, HARMLESS, PG, client, planned, said, scope, used, verdict
 from tests.unit.models import with_all
@@ -116,3 +117,19 @@ def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
     assert not demotions.needs_keys(*stack.clusters, is_preview=False)
     assert ("patronictl pause" in noticed(stack, seen)) == pauses
     assert "patronictl resume" in noticed(stack, seen)
+
+
+def test_a_stopped_rotation_names_the_client_of_the_scope():
+    (plan,) = planned(used(), used(clients=(with_prefix("/pg/other/", "other"), PG))).clusters
+    advice = StopError([scope()], "", None).new_files(plan, "prod", is_shared=False)
+    assert "`etcd-cluster client prod pg ./pg " in advice
+    assert "vip-manager" not in advice
+    assert "`cacert`, `cert` and `key`" in ClientCommands("prod").renew(plan, [scope("foreign")])
+
+
+def test_a_half_done_restore_advises_no_pause_while_etcd_is_stopped():
+    stack = planned(used(), used(restore=Restore(1, "latest")))
+    (plan,) = stack.clusters
+    begun = replace(plan, restore=replace(plan.restore, begun_at="etcd-1"))
+    stopped = PatroniView(Reading(error="connection refused"))
+    assert "patronictl pause" not in noticed(replace(stack, clusters=(begun,)), stopped)
