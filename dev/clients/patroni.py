@@ -22,6 +22,7 @@ from pathlib import Path
 from dev.lab import Lab
 from dev.lab.postgres import older_patroni
 from dev.nodes.inspection import shell
+from etcd_component.advice.database_servers import FIND_CONFIGURATION
 
 NUMBERS = (20, 21)
 """Numbers of the two nodes, apart from those of etcd, which other tests count."""
@@ -36,6 +37,7 @@ SHORT_TIMES = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
 
 PATRONI = "/etc/patroni"
 CERTIFICATES = "/etc/patroni/etcd"
+LINK = "/etc/patroni/zz-etcd.yml"
 VIP_CERTIFICATES = "/etc/vip-manager"
 
 _OWN_SETTINGS = """\
@@ -104,7 +106,7 @@ class Pair:
             shell(
                 self.lab,
                 number,
-                f"chown -R postgres: {CERTIFICATES} && ln -sf etcd/patroni.yml {PATRONI}/etcd.yml",
+                f"chown -R postgres: {CERTIFICATES} && ln -sf etcd/patroni.yml {LINK}",
             )
 
     def install_vip_manager_files(self, directory: Path) -> None:
@@ -176,8 +178,8 @@ class Pair:
             return [*pool.map(lambda number: shell(self.lab, number, script), NUMBERS)]
 
     def run_on(self, name: str, command: str) -> str:
-        """Run a command as a message gives it, on a server whose patronictl needs no `-c`."""
-        script = f"export PATRONICTL_CONFIG_FILE={PATRONI}; {command}"
+        """Run a command as a message gives it, after the preparation that it asks for."""
+        script = f"{FIND_CONFIGURATION}; {command}"
         return shell(self.lab, self.lab.naming.number(name), script)
 
     def patronictl(self, *argv: str) -> str:

@@ -9,6 +9,8 @@ import yaml
 
 from dev.clients.patroni import CERTIFICATES, SHORT_TIMES, VIP_CERTIFICATES
 from dev.nodes.inspection import processes
+from etcd_component.advice.database_servers import PREPARE
+from tests.database_servers import is_as_demanded
 from tests.live.hosts import NODES
 from tests.live.patroni_pair import leader_and_replica
 from tests.live.runs import assert_refused
@@ -66,7 +68,9 @@ class Operator:
             assert_refused(outcome, f"{DEMOTES}, because {cause}")
         assert self._condition() == before
         message = outcome.text.rpartition(DEMOTES)[2]
-        return re.match(r"(?s).*?To accept the demotion[^\n]*", message)[0].splitlines()
+        lines = re.match(r"(?s).*?To accept the demotion[^\n]*", message)[0].splitlines()
+        assert PREPARE in message
+        return [each for each in lines if PREPARE not in each]
 
     def warned(self, condition, **edit):
         """Make an edit that a preview must warn of. Return the advice."""
@@ -85,35 +89,33 @@ class Operator:
     def shown_by(self, advice):
         """Run the check of a warning on each server, and return its outputs."""
         command = re.search("`([^`]+)` must ", advice)[1]
-        directory = CERTIFICATES if "directory of its certificates" in advice else "/"
-        return self.pair.run_on_both(f"cd {directory} && {command}")
+        return [self.pair.run_on(name, command) for name in self._servers]
 
     def passes(self, advice):
         """Tell whether the check of a warning shows what it must on each server."""
-        negated, words = re.search(r"` must (not )?show (.+?)(?: for `|\. |\.$)", advice).groups()
-        wanted = re.compile(rf"\b({'|'.join(map(re.escape, words.split(' or ')))})\b")
-        return all(bool(wanted.search(each)) != bool(negated) for each in self.shown_by(advice))
+        return all(is_as_demanded(advice, each) for each in self.shown_by(advice))
 
     def follow(self, advice, *, is_late=False):
         """Take the steps in their order. If `is_late`, Patroni's `ttl` passes after the update."""
         print("Following:", advice)
         steps = {
             "undo this edit|leave the revocation out": self.undo,
-            r"declare a (?:second )?client of kind (\w+) with the prefix (\S+),": self._declare,
+            r"declare a[ a-z]+client (\S+) of kind (\w+) with the prefix (\S+),": self._declare,
             "raise the client's (cert_generation)": self._raise,
             r"set (etcd_accept_demotion: .*\])": lambda it: self.stack.edit(**yaml.safe_load(it)),
             "`pulumi up`|then this update|before the update": self.up,
             "After the update": self._await_expiry if is_late else lambda: None,
-            r"`etcd-cluster client \S+ (\S+) DIR([^`]*)`": self._write_files,
-            "copy them over": self._copy_files,
-            "copy its (?:current|client's) files": self.renew_files,
-            "Do the same for vip-manager, and restart that": self.renew_vip_manager,
+            r"`etcd-cluster client (\S+) (\S+) \./\S+([^`]*)`": self._write_files,
+            "copy them there": self._copy_files,
+            "install its current files, as `[^`]+`": self.renew_files,
+            "vip-manager needs its current files too": self.renew_vip_manager,
             "update Patroni to": self.pair.install_newest_patroni,
             "When `patronictl list` shows every member and the Leader": self._await_members,
             r"`(patronictl [^`]+)` until it prints (\w+)": self._repeat,
             "`(patronictl [^`]+)`": self._on_one,
+            "only when `([^`]+)` prints its table": self._try_login,
             "`(systemctl [^`]+)`": self._on_each,
-            "`[^`]+` must |`(?:ttl|etcd3)`": lambda: None,
+            "`[^`]+` must |`(?:ttl|etcd3|--at)`": lambda: None,
         }
         found = [*re.finditer("|".join([*steps, "`[^`]+`"]), advice)]
         assert found, advice
@@ -123,24 +125,27 @@ class Operator:
             steps[pattern](*re.fullmatch(pattern, words[0]).groups())
 
     def renew_files(self):
-        self._write_files(self.client, f"--at {CERTIFICATES}")
+        self._write_files(self.stack.name, self.client, f"--at {CERTIFICATES}")
         self._copy_files()
 
     def renew_vip_manager(self):
         self.stack.client("vip-main", self._directory / "vip-main", "--at", VIP_CERTIFICATES)
         self.pair.install_vip_manager_files(self._directory / "vip-main")
 
-    def _declare(self, kind, prefix):
-        self.client = self._new_name()
+    def _declare(self, name, kind, prefix):
+        self.client = name
         self.stack.edit(etcd_clients=self.clients | {self.client: {"kind": kind, "prefix": prefix}})
 
     def _raise(self, field):
         self.stack.edit(**self.changed(**{field: self.clients[self.client].get(field, 1) + 1}))
 
-    def _write_files(self, name, options):
-        if name != "NAME":
-            self.client = name
-        argv = [CERTIFICATES if each.isupper() else each for each in shlex.split(options)]
+    def _try_login(self, command):
+        for name in self._servers:
+            assert "Cluster: main" in self.pair.run_on(name, command)
+
+    def _write_files(self, stack, name, options):
+        assert stack == self.stack.name
+        self.client, argv = name, shlex.split(options)
         self.stack.client(self.client, self._directory / self.client, *argv)
 
     def _copy_files(self):

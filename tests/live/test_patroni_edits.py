@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 
-from dev.clients.patroni import PATRONI, SHORT_TIMES
+from dev.clients.patroni import LINK, SHORT_TIMES
 from dev.clients.rows import writing_rows
 from dev.nodes import foreign
 from dev.nodes.inspection import shell
@@ -46,9 +46,9 @@ def operator(pair, project, connect, tmp_path, is_synchronous):
 def log_in_as(pair, user, password):
     """Change the login in Patroni's file, which the files of a client overwrite again."""
     for name in leader_and_replica(pair):
-        config = yaml.safe_load(pair.run_on(name, f"cat {PATRONI}/etcd.yml"))
+        config = yaml.safe_load(pair.run_on(name, f"cat {LINK}"))
         config["etcd3"] |= {"username": user, "password": password}
-        script = f"cat >{PATRONI}/etcd.yml && systemctl reload patroni"
+        script = f"cat >{LINK} && systemctl reload patroni"
         shell(pair.lab, pair.lab.naming.number(name), script, stdin=yaml.safe_dump(config))
 
 
@@ -185,7 +185,7 @@ def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(oper
         assert UNTOUCHED not in operator.up()
         pair.wait_until(lambda: pair.leader is None, "demotion")
         advice = advice_in(operator.output, f", because {cause}")
-        operator.follow(re.search("After the update.*?there", advice)[0])
+        operator.follow(re.search("After the update.*?patroni` there", advice)[0])
         pair.wait_until(lambda: pair.is_replicating, "a leader and a replica")
     pair.wait_for_vip_on(pair.leader)
     assert "etcd_accept_demotion" in operator.stack.preview().text
@@ -198,7 +198,7 @@ def test_authentication_is_turned_on(pair, nodes, project, connect, tmp_path, ha
     stack.set_secret("etcd_ca_key", former.ca_key)
     stack.up()
     install_client_files(stack, pair, "pg-main", tmp_path)
-    pair.run_on_both(f"sed -i --follow-symlinks '/username:/d; /password:/d' {PATRONI}/etcd.yml")
+    pair.run_on_both(f"sed -i --follow-symlinks '/username:/d; /password:/d' {LINK}")
     pair.start(**SHORT_TIMES, synchronous_mode=True)
     operator = Operator(stack, pair, connect, tmp_path)
 
