@@ -5,9 +5,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import BinaryIO
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
 from etcd_component.shared.io.output import AskAnother
+from etcd_component.shared.machine.python import INSTALL_PYTHON
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client, failures
 from etcd_component.ssh.client import SshClient
@@ -90,7 +92,8 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
     if advice := client.other_user(stderr):
         return failure(advice)
     if status != client.UNREACHABLE:
-        return failures.of_sudo(login, stderr) or failure(_last_words(status, stderr, stdout))
+        text = _last_words(status, stderr, stdout)
+        return failures.of_sudo(login, stderr) or _no_python(login, status, text) or failure(text)
     if login.bastion and "stdio forwarding failed" in stderr:
         return (
             f"the bastion {login.bastion.host} answers, but cannot connect to {login.host} port"
@@ -107,6 +110,15 @@ def _last_words(status: int, stderr: str, stdout: str) -> str:
         # A forced command or a login shell such as nologin explains itself on standard output.
         first = stdout.strip().partition("\n")[0].strip()[:200]
         text = f"ssh ended with status {status}" + (f" after the output `{first}`" if first else "")
-    if "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text):
-        return f"python3 is missing on the node; {command_line.INSTALL_PYTHON}"
     return text
+
+
+def _no_python(login: Login, status: int, text: str) -> failures.Failure | None:
+    """Return the failure if the shell has found no Python, or only one that is too old."""
+    is_missing = "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text)
+    if not (is_missing or text.endswith(INSTALL_PYTHON)):
+        return None
+    return failure(
+        "the node has no Python 3.9 or newer, which updates, backups and the fence need",
+        by_hand(Action.OTHER, f"on {login.host}, {INSTALL_PYTHON}"),
+    )

@@ -31,7 +31,7 @@ NO_MESSAGES = {
     "shared/restore/protobuf.py:decode": "bytes",
     "ssh/failures.py:of_login": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
-    "status/collect/nodes.py:_last_words": "the shell's error",
+    "status/collect/nodes.py:_no_python": "the shell's error",
     "status/findings/units.py:_unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""
