@@ -69,7 +69,9 @@ class NodePlan:
     is_reinstalled: bool
     """The update uploads all files, because the machine may lack any of them."""
     is_half_removed: bool
-    """A removal that is now undone may have deleted the agent, so the claim runs again."""
+    """An undone removal may have deleted the agent or left services, so the claim runs again."""
+    prunes: tuple[str, ...]
+    """The claim removes these services, which are neither declared nor in the state."""
     needs_guard_first: bool
     """The machine may hold a member without a guard, so it is guarded before it is claimed."""
     needs_age: bool

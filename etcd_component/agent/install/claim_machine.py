@@ -22,6 +22,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.report import services
 from etcd_component.agent.runtime import install_program, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
@@ -32,10 +33,10 @@ from etcd_component.shared.machine.paths import PROGRAM, clusters
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import PreflightOptions
+    from etcd_component.agent.runtime.options import ClaimOptions
 
 
-def run(run: Run[PreflightOptions]) -> None:
+def run(run: Run[ClaimOptions]) -> None:
     """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
     options = run.options
     use_terms(options.terms)  # Not those of the claim that it replaces.
@@ -83,12 +84,23 @@ def run(run: Run[PreflightOptions]) -> None:
         stack_takeover.take_over(subject.paths, subject.state, claimed, options)
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
+        _prune(subject, options.prunes)
     # Here, because this step runs whenever the program changes.
     fence.install(subject.paths)
     package.reconcile_hold(subject.paths, options.method)
     if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
         boot_drop_in.ensure(subject.paths)
     say(f"{options.name}: this machine is claimed")
+
+
+def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
+    """Remove the services that have outlived their declaration. Backups that were taken stay."""
+    if subject.state.is_taken_over:
+        return  # The member may still be given back to the stack that has declared them.
+    for name in services.installed(subject.paths):
+        if name in unmanaged:
+            uninstall.remove_services(subject.paths, name)
+            warn(f"{subject.options.name}: removed the service {name}, which is not declared")
 
 
 def _uncover_hidden_etcd(subject: Subject) -> None:

@@ -52,7 +52,7 @@ from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
@@ -196,12 +196,17 @@ def _stop_for_good(run: Run, removal: _Removal) -> None:
         _remove_unit(removal)
 
 
-def remove_services(paths: Paths) -> None:
-    """Remove the exporter, the timers and Pigsty's files. Raises Refusal."""
-    exporter.uninstall(paths)
-    schedule.uninstall(paths)
-    defrag_schedule.uninstall(paths)
-    pigsty_paths.uninstall(paths)
+def remove_services(paths: Paths, *only: str) -> None:
+    """Remove all optional services, or only those with these names. Raises Refusal."""
+    removals: dict[str, Callable[[Paths], None]] = {
+        "exporter": exporter.uninstall,
+        "backup": schedule.uninstall,
+        "defrag": defrag_schedule.uninstall,
+        "pigsty-paths": pigsty_paths.uninstall,
+        "leader-zone": lambda own: files.remove(own.preferred_leaders),
+    }
+    for name in only or removals:
+        removals[name](paths)
 
 
 def _emptied(removal: _Removal) -> Iterator[Path]:

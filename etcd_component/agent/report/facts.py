@@ -33,12 +33,13 @@ from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers, ufw
 from etcd_component.agent.probes import crash, data_disk, rejections, runner, survey
 from etcd_component.agent.probes.target import Target
-from etcd_component.agent.report import adoption, exporter
+from etcd_component.agent.report import adoption, exporter, services
 from etcd_component.agent.runtime import (
     claim_file,
     formats,
     install_program,
     last_refusal,
+    launcher,
     node_state,
     required_disks,
 )
@@ -47,7 +48,7 @@ from etcd_component.agent.system import dependents, detached, host, mounts, syst
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, print_json, rendered
-from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.machine.paths import PROGRAM, Paths
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
@@ -171,6 +172,7 @@ def _parts(target: Target, state: NodeState) -> _Parts:
             "has_boot_drop_in": boot_drop_in.is_intact(paths),
             "runs_the_files": start.is_up_to_date(paths, state),
             "is_composed": config_file.is_composed(paths, state),
+            "services": services.installed(paths),
             "outdated_pigsty_paths": pigsty_paths.outdated(paths),
         },
         "exporter": lambda: {"exporter": exporter.units_in_use(paths)},
@@ -179,6 +181,7 @@ def _parts(target: Target, state: NodeState) -> _Parts:
             "has_unreadable_backup_settings": report.has_unreadable_settings(paths),
         },
         "defrag": lambda: {"defrag": defrag_report.facts(paths)},
+        "python": lambda: {"lost_python": launcher.lost_python(PROGRAM)},
         "fence": lambda: {"runs_the_fence": fence.is_running(paths)},
         "dependents": lambda: {
             "dependents": tuple(each for name in units for each in dependents.of(name))

@@ -122,6 +122,7 @@ class PreflightCommandOptions(PreflightOptions):
 class ClaimOptions(PreflightOptions):
     """The options of `claim`."""
 
+    prunes: Annotated[tuple[str, ...], "a service to remove, because the stack lacks it"] = ()
     uninstall_removes: Annotated[tuple[str, ...], "data or software; only for the result"] = ()
     moved_to: Annotated[str, "the address, if it is not the first one; only for the result"] = ""
     move: Annotated[int, "the number of the member's last move; only for the result"] = 0

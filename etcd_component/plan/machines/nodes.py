@@ -1,6 +1,8 @@
 """This module decides how an update claims and prepares the machine of an instance."""
 
 from etcd_component.model import Cluster, Instance
+from etcd_component.model.resource_names import SERVICE_STEPS
+from etcd_component.model.zones import Zones
 from etcd_component.plan.members.immutable_fields import origin
 from etcd_component.plan.types import NodePlan, RestorePlan, UnfinishedDestroy
 from etcd_component.shared.operations.operations import Operation
@@ -19,13 +21,13 @@ def planned(
     applied, address = previous.of(instance.name), instance.node.address
     claimed_at = applied.first_address
     has_moved, may_correct = previous.has_moved(instance), is_correctable(previous, instance)
-    # Once an update has declared the instance again, its removal looks like a join.
-    is_removing = bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
+    is_half_removed = _is_half_removed(previous, applied, destroy)
+    is_repaired = begins_repair(applied, instance) or previous.reinstalls(instance)
     return NodePlan(
         is_new=not (instance.lost or has_moved or claimed_at == address),
         is_reinstalled=_is_reinstalled(previous, instance, restore, destroy),
-        # A removal deletes the step of the configuration first.
-        is_half_removed=is_removing and applied.config is None,
+        is_half_removed=is_half_removed,
+        prunes=_prunes(applied, cluster, instance, is_due=is_half_removed or is_repaired),
         needs_guard_first=not instance.lost and _is_unguarded(previous, instance, destroy),
         needs_age=_needs_age(cluster, instance, restore),
         first_address=claimed_at if has_moved and claimed_at else address,
@@ -46,6 +48,35 @@ def is_correctable(previous: ClusterRecord, instance: Instance) -> bool:
 def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
     """Tell whether `etcd_repair` was raised since the node was last claimed."""
     return instance.repair > (applied.claim.counters.repair if applied.claim else 0)
+
+
+def _is_half_removed(
+    previous: ClusterRecord, applied: InstanceRecord, destroy: UnfinishedDestroy | None
+) -> bool:
+    # Once an update has declared the instance again, its removal looks like a join.
+    if applied.config is None:
+        return bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
+    # A removal that cannot reach the machine still drops the rollout and the services.
+    is_first = previous.is_migrating or previous.under_way & {Operation.CREATE, Operation.ADOPTION}
+    return applied.is_present and applied.rollout is None and not is_first
+
+
+def _prunes(
+    applied: InstanceRecord, cluster: Cluster, instance: Instance, *, is_due: bool
+) -> tuple[str, ...]:
+    """Return the services that no step would install or remove.
+
+    Unless a pruning `is_due`, the list does not grow, because each change runs the claim again.
+    """
+    if applied.claim is None:
+        return ()
+    managed = {*applied.services, *cluster.services_of(instance)}
+    if cluster.settings.pigsty_paths:
+        managed.add("pigsty-paths")
+    if Zones.of(cluster).leader and not instance.keeps_preference:
+        managed.add("leader-zone")
+    candidates = SERVICE_STEPS if is_due else applied.claim.prunes
+    return tuple(name for name in candidates if name not in managed)
 
 
 def _is_reinstalled(

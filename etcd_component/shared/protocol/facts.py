@@ -170,6 +170,10 @@ class Facts:
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
     rejections: tuple[Rejection, ...] = ()
     """Its etcd has rejected these clients recently. A preview does not ask for them."""
+    lost_python: str = ""
+    """The installed agent cannot start without this Python; empty if it can."""
+    services: tuple[str, ...] = ()
+    """The optional services that are installed, by the names of their steps."""
     ssh_limit: str = ""
     """The warning of a firewall that limits the rate of SSH connections; empty without one."""
 

@@ -47,6 +47,7 @@ class Result:
     moved_to: str = ""
     move: int = 0
     voters: tuple[str, ...] = ()
+    prunes: tuple[str, ...] = ()
 
     agent: str = ""
     """SHA-256 of the program that `claim` installed."""

@@ -6,7 +6,7 @@ from typing import Any
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
-from etcd_component.model.resource_names import RESTORE_STEPS, Step
+from etcd_component.model.resource_names import RESTORE_STEPS, SERVICE_STEPS, Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
@@ -80,7 +80,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         kept_certificate=state.result(name, "tls").kept_certificate,
         config=sections(config.stdin or "") if config else None,
         exporter=state.files(name, "exporter") if step("exporter") else None,
-        has_pigsty_paths=step("pigsty-paths") is not None,
+        services=tuple(each for each in SERVICE_STEPS if step(each)),
         backed_up_before=first_backup.result.change if first_backup else None,
         defrag_settings=state.stdin(resource_names.of_step(name, "defrag")),
         preferred_leaders=list(zone.result.voters) if zone else None,
@@ -153,6 +153,7 @@ def _claim(node: Command) -> Claim:
         result.uninstall_removes,
         node.skips_final_snapshot,
         node.login,
+        result.prunes,
     )
 
 

@@ -139,7 +139,8 @@ class InstanceRecord(MachineRecord):
     """`etcd.yaml` and the unit, by file name."""
     exporter: Mapping[str, str] | None = None
     """Its units by file name."""
-    has_pigsty_paths: bool = False
+    services: tuple[str, ...] = ()
+    """Those of `SERVICE_STEPS` that the state has."""
     backed_up_before: str | None = None
     """The change that the last backup before an update was for; see `render.backup.guarded`."""
     defrag_settings: str = field(default="", repr=False)
@@ -204,6 +205,11 @@ class InstanceRecord(MachineRecord):
     def is_installed(self) -> bool:
         """Whether its removal has something to remove on its node."""
         return self.is_claimed and not self.lost
+
+    @property
+    def has_pigsty_paths(self) -> bool:
+        """Whether its node provides Pigsty's files."""
+        return "pigsty-paths" in self.services
 
     @property
     def allows_cert_logins(self) -> bool:

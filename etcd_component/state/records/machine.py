@@ -29,6 +29,8 @@ class Claim:
     skips_final_snapshot: bool
     login: Login | None = field(repr=False)
     """None if it cannot be decrypted."""
+    prunes: tuple[str, ...] = ()
+    """The claim has removed these services, if the node had them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

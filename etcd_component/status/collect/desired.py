@@ -58,6 +58,8 @@ class Files:
     """The rule of `etcd_defrag` as JSON; empty without one."""
     missed_revocations: tuple[str, ...] = ()
     """The entries that an update was to add to its revocation list, but did not reach it with."""
+    services: tuple[str, ...] = ()
+    """The optional services for which the state has a step."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -357,6 +359,7 @@ def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
         tuple((applied.exporter or {}).values()),
         int(declared.rejoin),
         is_kept="server.crt" not in pki,
+        services=applied.services,
         defrag=rule_in(applied.defrag_settings),
         missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),
     )

@@ -27,6 +27,8 @@ _OPTIONAL = {
     "refusal",
     "rejections",
     "start_obstacles",
+    "lost_python",
+    "services",
     "ssh_limit",
 }
 """Fields that the agent of an earlier release omits."""

@@ -71,6 +71,7 @@ def _scripts(
         ("--method", settings.install),
         *([("--uninstall-remove", "data")] if settings.rm_data else []),
         *([("--uninstall-remove", "software")] if settings.rm_pkg else []),
+        *(("--prune", name) for name in steps.member.node.prunes),
     ]
     names = [("--cert-name", name) for name in model.cert_names]
     if move := steps.member.move:

@@ -9,8 +9,10 @@ import pytest
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.member import boot_drop_in, data_directory
 from etcd_component.agent.preflight import fapolicyd
+from etcd_component.agent.report import services
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.model.resource_names import SERVICE_STEPS
 from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
@@ -311,6 +313,40 @@ def test_member_that_has_lost_its_configuration_is_given_back(joined, found):
     joined.paths.configuration.unlink()
     joined.run("uninstall --owner new")
     assert claim_file.read(joined.paths).owner == "ours"
+
+
+# ---- services that the stack lacks
+
+
+@pytest.fixture
+def served(joined):
+    """A member with all services."""
+    own = joined.paths
+    for unit in (own.backup_unit, own.defrag_unit, own.exporter):
+        joined.write(paths.UNITS / f"{unit}.timer", OUR_UNIT)
+    for file in (own.backup_settings, own.preferred_leaders, own.etc / "as-put.pigsty"):
+        joined.write(file, "")
+    return joined
+
+
+@pytest.mark.parametrize("name", SERVICE_STEPS)
+def test_claim_prunes_only_the_named_service(served, etcd, name):
+    served.run(claim(served, f"--prune {name}"))
+    assert {*SERVICE_STEPS} - {*services.installed(served.paths)} == {name}
+    assert UNIT in etcd.running
+
+
+def test_timer_of_somebody_else_is_no_service_to_prune(joined):
+    joined.write(timer := paths.UNITS / f"{joined.paths.backup_unit}.timer", THEIR_UNIT)
+    assert services.installed(joined.paths) == ()
+    joined.run(claim(joined, "--prune backup"))
+    assert timer.exists()
+
+
+def test_unfinished_takeover_prunes_nothing(served, found):
+    for options in (ADOPT, ""):
+        served.run(claim(served, f"{options} --owner new --prune backup"))
+    assert services.installed(served.paths) == SERVICE_STEPS
 
 
 # ---- what a claim leaves alone
