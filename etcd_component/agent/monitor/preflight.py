@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _OLDEST = "1.112"
 """The oldest tested version. That of Debian 12 lacks custom dashboards and password files."""
 _USE_DEBIAN = "use a machine with Debian 13 or newer as the monitor"
-_OR_FILES = "others can use the files of `etcd-cluster monitoring` with their own"
+_OR_FILES = "others can use the files of `etcd-cluster monitoring ./monitoring` with their own"
 _ANYWHERE = {"::1", "0.0.0.0", "::"}  # noqa: S104 - what is asked for, not what is done
 _PACKAGES = ("apt-get", "dpkg-query")
 _FREE_MIB = 1024

@@ -17,7 +17,7 @@ _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
 
 @dataclass(frozen=True, slots=True)
 class ClientCommands:
-    """The names with which `etcd-cluster client` reaches one cluster."""
+    """The names with which the command `client` reaches one cluster."""
 
     stack: str = ""
     """Without it, the command takes the selected stack."""

@@ -236,8 +236,9 @@ class Logins:
                 "this update takes back what was granted by hand, so declare that too. A user that"
                 " is not declared yet needs its present password"
             )
-        cause = _causes(lost) + self._other_prefixes(scope, lost)
-        return Certain(cause, self._repair(scope), way, has_begun)
+        if prefixes := self._other_prefixes(scope, lost):
+            way = f"correct that if it is a typo. Otherwise, {way}"
+        return Certain(_causes(lost) + prefixes, self._repair(scope), way, has_begun)
 
     def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
         """Set the scope's prefix beside those that may be meant for it, so that a typo shows."""
@@ -256,11 +257,12 @@ class Logins:
     def _of_authentication(self, scope: Scope, staying: Collection[str]) -> Risk:
         cause = Text("{etcd_auth} turns authentication on")
         if staying:
+            pause = "Keep the pause" if scope.is_paused else "First run `patronictl pause --wait`"
             return Possible(
                 "it has no login, because " + cause,
-                "First run `patronictl pause --wait`, because some releases crash even with a"
-                f" login. {_check_user(staying)}. Run `systemctl reload patroni` there, and then"
-                f" this update. After the update, {_activate('restart')}. {RESUME}",
+                f"{pause}, because some releases crash even with a login. {_check_user(staying)}."
+                " Run `systemctl reload patroni` there, and then this update. After the update,"
+                f" {_activate('restart')}. {RESUME}",
                 needs_writes=True,
             )
         repair = self._repair(scope, "restart")

@@ -18,8 +18,8 @@ keys that have not expired yet, so `resume` may come too early. It then fails, b
 def must_show(command: str, expected: str) -> str:
     """Word a check of Patroni's configuration. No output never passes it."""
     return (
-        f"On each database server, `{command}` must show {expected}. A variable PATRONI_ETCD3_* in"
-        " its unit would override that"
+        "On each database server, Patroni's unit must set no variable PATRONI_ETCD3_*, and"
+        f" `{command}` must show {expected}"
     )
 
 

@@ -11,6 +11,7 @@ from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import Reading
 from etcd_component.status.trust_change.outcomes import StopError
+from tests.unit.adopted_states import RECORD
 from tests.unit.checking import having_seen, in_run
 from tests.unit.demotions import CERTAIN, HARMLESS, PG, client, planned, said, scope, used, verdict
 from tests.unit.models import with_all
@@ -133,3 +134,9 @@ def test_a_half_done_restore_advises_no_pause_while_etcd_is_stopped():
     begun = replace(plan, restore=replace(plan.restore, begun_at="etcd-1"))
     stopped = PatroniView(Reading(error="connection refused"))
     assert "patronictl pause" not in noticed(replace(stack, clusters=(begun,)), stopped)
+
+
+@pytest.mark.parametrize("paused", [False, True])
+def test_authentication_asks_for_no_second_pause(paused):
+    edit = (used(adopt="1f", adoption=RECORD, auth=each) for each in (False, True))
+    assert ("patronictl pause" in said(planned(*edit, scope(paused=paused)))) != paused
