@@ -141,7 +141,9 @@ class UpdateReview:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
             self._run.reviewed |= names
             plan = checked(self._dropping(names), Stage.UNDECLARED)
-            self._report.warn(*plan.warnings, *(plan.refusals or removals.leaving(plan.previous)))
+            self._report.warn(*plan.warnings, *plan.refusals)
+            if not plan.refusals:
+                self._report.warn_minor(*removals.leaving(plan.previous))
             if self._may_connect and not plan.refusals:
                 await self._guard_primaries(names)
 
