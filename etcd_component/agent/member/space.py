@@ -99,7 +99,9 @@ def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[],
         warn(f"{instance.name}: the alarms cannot be checked: {error}")
         return
     if reason:
-        warn(
+        # A later member's rollout may disarm it, and a warning is repeated at the update's end.
+        report = say if defrag.raises_quota(members, desired_quota(instance)) else warn
+        report(
             Text(
                 "the alarm NOSPACE stays raised while {why}; {fix}",
                 why=reason,
