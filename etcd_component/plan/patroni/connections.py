@@ -28,6 +28,7 @@ def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
             "it does not trust the CA that signs from now on",
             f"{check}. {COPY_FIRST}",
             renews_files=True,
+            afterwards="" if plan.trust_change.tries_new_files else None,
         )
     if table.REMOVED_CA in needs:
         staying = " or ".join(_ca_name(plan, each) for each in settings.authorities)
@@ -35,11 +36,13 @@ def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
             "it still has a certificate of the CA that is removed",
             f"{must_show(database_servers.show_certificate('issuer'), staying)}. {COPY_FIRST}",
             renews_files=True,
+            afterwards="",
         )
     if table.NARROWER_TLS in needs:
         yield Possible(
             "it supports none of the TLS versions and cipher suites that stay",
             f"On each database server, `openssl ciphers -s -stdname` must show {_ciphers(plan)}",
+            afterwards="",
         )
     if table.REMOVED_NAMES in needs or _closes_listeners(plan):
         yield Possible(
@@ -69,6 +72,7 @@ def _of_endpoints(
             "Open the new members' client port to each database server first. With `use_proxies`,"
             " pause Patroni, and restart it with its new files. In any case, after the update,"
             f" {install}",
+            afterwards=f"before its next restart, {install}",
         )
     elif replaces_installed and reverts:
         yield Possible("it has only the endpoints of the half-done update", _check_hosts(plan))

@@ -3,6 +3,7 @@
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.remedy import Action, by_hand
@@ -98,8 +99,10 @@ def possible(stack: StackPlan) -> Iterator[Problem]:
     """Warn of each risk that is not refused, with the steps that keep or restore the primary."""
     for plan in stack.clusters:
         for risk, scopes in _risks(stack, plan).items():
-            for text, advice in _warnings(Instructions(stack, plan), risk, scopes):
-                yield _warning(plan, text, advice)
+            steps = Instructions(stack, plan)
+            left = _afterwards(plan, steps, risk, scopes)
+            for text, advice in _warnings(steps, risk, scopes):
+                yield replace(_warning(plan, text, advice), afterwards=left)
 
 
 def unjudged(stack: StackPlan) -> Iterator[Problem]:
@@ -191,9 +194,22 @@ def _warnings(
         yield text, join(_NEXT_LINE, steps.without_pause(risk, others))
 
 
+def _afterwards(
+    plan: ClusterPlan, steps: Instructions, risk: Risk, scopes: Sequence[Scope]
+) -> str | None:
+    if isinstance(risk, Certain) or risk.afterwards is None:
+        return None
+    left = join(_NEXT_LINE, steps.left(risk, scopes))
+    return left and f"{plan.place}: Patroni in {_named(scopes)}: " + left + "."
+
+
 def _demotes(scopes: Sequence[Scope]) -> str:
+    return f"Patroni demotes its primary in {_named(scopes)}"
+
+
+def _named(scopes: Sequence[Scope]) -> str:
     names = some_of((each.name for each in scopes), _MOST_NAMES)
-    return f"Patroni demotes its primary in {'scopes' if scopes[1:] else 'scope'} {names}"
+    return f"{'scopes' if scopes[1:] else 'scope'} {names}"
 
 
 def _accepting(scopes: Sequence[Scope], accepted: Sequence[str]) -> str:

@@ -29,6 +29,12 @@ class Instructions:
             check += f". {subject} needs its current files too, and a restart"
         return [check, self._where(scopes if risk.needs_writes else ())]
 
+    def left(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
+        """Say what remains to do after an update that has ruled the risk out."""
+        if not risk.afterwards:
+            return []
+        return [risk.afterwards, self._where(scopes if risk.needs_writes else ())]
+
     def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Say how to make a refused edit without a demotion."""
         if self._seen.write_obstacle:

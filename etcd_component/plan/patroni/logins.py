@@ -132,7 +132,11 @@ class Logins:
         else:
             if lost:
                 condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
-                yield Possible(condition + self._other_prefixes(scope, lost), _check_login(staying))
+                yield Possible(
+                    condition + self._other_prefixes(scope, lost),
+                    _check_login(staying),
+                    afterwards="",
+                )
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
@@ -140,6 +144,7 @@ class Logins:
                     f"the declared password of {_any_of(taken_over)} is not the one in use",
                     "On each database server, compare it with `password` below `etcd3` in"
                     " $PATRONICTL_CONFIG_FILE",
+                    afterwards="",
                 )
             if plan.access.root.changes:
                 yield self._of_root(scope, staying)
@@ -264,6 +269,7 @@ class Logins:
                 " Run `systemctl reload patroni` there, and then this update. After the update,"
                 f" {_activate('restart')}. {RESUME}",
                 needs_writes=True,
+                afterwards=f"{_activate('restart')}. {RESUME}",
             )
         repair = self._repair(scope, "restart")
         return Certain(cause + " before it has a user", repair, has_begun=self._has_begun)
@@ -271,7 +277,7 @@ class Logins:
     def _of_root(self, scope: Scope, others: Collection[str]) -> Risk:
         if others:
             condition = "it logs in as root, whose password changes"
-            return Possible(condition, _check_login(others))
+            return Possible(condition, _check_login(others), afterwards="")
         return Certain(
             "root's password changes, and no other user can write the scope",
             f"give each Patroni the new password; {_activate('reload')}",
@@ -295,6 +301,7 @@ class Logins:
                 "it still has a certificate that is revoked",
                 f"{must_show(database_servers.show_certificate('serial'), other)}. {COPY_FIRST}",
                 renews_files=True,
+                afterwards="" if self._plan.trust_change.tries_new_files else None,
             )
 
     def _other_client(self, scope: Scope, client: str, last_step: str) -> str:

@@ -76,6 +76,7 @@ def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
             " because etcd has no voter to spare",
             "Run `patronictl pause --wait` before the update, and `patronictl resume` after it",
             needs_writes=True,
+            afterwards="if you have paused it, run `patronictl resume`",
         )
 
 

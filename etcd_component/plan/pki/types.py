@@ -93,6 +93,11 @@ class TrustChange:
     at_restart: tuple[str, ...] = ()
     """These change with their CAs or TLS options, which etcd reads only when it starts."""
 
+    @property
+    def tries_new_files(self) -> bool:
+        """Whether the update makes Patroni connect anew. An open connection proves nothing."""
+        return bool(self.voters[1:] and self.at_install)
+
 
 class Reissue(Enum):
     """An existing certificate is issued again for the first of these reasons that applies."""

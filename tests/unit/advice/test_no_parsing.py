@@ -38,6 +38,7 @@ NO_MESSAGES = {
 ANY_WORDING = {
     "agent/defrag/waiting.py:_repeat": "does not print the same line twice",
     "agent/etcd/membership.py:change": "does not print the same line twice",
+    "cli/engine/messages.py:add": "does not print the same warning twice",
     "preview/changes/certificates.py:_reissued": "does not print the same reason twice",
     "status/triage/situation.py:admitted": "does not print the same remedy twice",
     "model/errors.py:_without_secret": "hides a secret that the user has mistyped into a name",
@@ -45,6 +46,7 @@ ANY_WORDING = {
 }
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
+    "cli/engine/messages.py:closing": "a mark of the program",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }
