@@ -27,7 +27,10 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
         for position, how in enumerate((DROP, PROHIBIT, REJECT)):
             closed_ports.enter_context(no_forwarding(pair.lab, FIRST + position, how))
         stack.edit(etcd_snapshot_count=20000, etcd_root_password_generation=2)
-        assert SAME in words(stack.attempt("up", "--yes", "--skip-preview"))
+        above, closing = words(stack.attempt("up", "--yes", "--skip-preview")).split(SAME)
+        assert "demotes its primary" in above
+        assert "demotes its primary" not in closing
+        assert "give the new one to programs" in closing
         unconfirmed = words(stack.attempt("destroy", "--skip-preview"))
         assert "serves the running PostgreSQL cluster main." in unconfirmed
 
@@ -37,3 +40,10 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
     said = words(stack.up())
     assert f"main may have lost its primary: {leader} has not renewed" in said
     assert SAME not in said
+
+
+def test_a_confirmed_destroy_ends_with_the_loss_of_the_primary(project, pair, tmp_path):
+    stack = start_cluster_and_pair(project, pair, tmp_path, **SHORT_TIMES)
+    said = words(stack.attempt("destroy", "--yes", "--skip-preview"))
+    assert "warning: cluster etcd serves the running PostgreSQL cluster main." in said
+    assert "warning: cluster etcd is gone. PostgreSQL cluster main " in said.partition("Done.")[2]

@@ -32,6 +32,7 @@ from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import Reading
 from etcd_component.ssh import Login, failures
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
@@ -82,7 +83,9 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if from_0_1.pending(previous):
         _refuse_during_migration(stack)
     handed_back = hand_backs.observed(previous)
-    losses, live = _postgresql(previous, handed_back)
+    readings = _patroni_keys(previous, handed_back)
+    losses = _postgresql_warnings(primaries.destroyed, readings)
+    live = primaries.live_names([scope for each in readings.values() for scope in each.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"
     removed = leaving(previous, handed_back=handed_back)
     terminal.paragraphs(*_erased(previous), *removed, *losses, *others, stream=sys.stderr)
@@ -112,26 +115,38 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
-    if status == 0 and failed:
+    if status == 0:
+        _say_what_is_left(previous, failed)
+    # A destroy that has failed may have stopped the members, too.
+    closing = losses if status else _postgresql_warnings(primaries.after_destroy, readings)
+    if closing:
+        terminal.paragraphs("", *closing, stream=sys.stderr)
+    return status
+
+
+def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str]]) -> None:
+    if failed:
         terminal.say(
             "", "Everything else was destroyed. When these machines are back, run there as root:"
         )
         terminal.say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
-    if status == 0 and (lines := [*_unrecorded_claims(previous)]):
+    if lines := [*_unrecorded_claims(previous)]:
         terminal.say(
             "", "An interrupted update may have left `etcd-node` here. If so, run there as root:"
         )
         terminal.say(*lines)
-    return status
 
 
-def _postgresql(previous: StackRecord, handed_back: Mapping[str, bool]) -> tuple[list[str], str]:
-    """Return what Patroni loses in each cluster, and the names of all live scopes."""
+def _patroni_keys(previous: StackRecord, handed_back: Mapping[str, bool]) -> dict[str, Reading]:
+    """Read the scopes of each cluster that the destroy stops."""
     records = [each for each in previous.clusters.values() if _stops_members(each, handed_back)]
-    readings = for_each(scopes.read, records)
-    losses = map(primaries.destroyed, (each.name for each in records), readings)
-    found = [scope for reading in readings for scope in reading.scopes]
-    return [*filter(None, losses)], primaries.live_names(found)
+    return dict(zip((each.name for each in records), for_each(scopes.read, records), strict=True))
+
+
+def _postgresql_warnings(
+    words: Callable[[str, Reading], str], readings: Mapping[str, Reading]
+) -> list[str]:
+    return [f"warning: {text}" for name, each in readings.items() if (text := words(name, each))]
 
 
 def _stops_members(record: ClusterRecord, handed_back: Mapping[str, bool]) -> bool:

@@ -153,6 +153,31 @@ def destroyed(cluster: str, reading: Reading) -> str:
     )
 
 
+def after_destroy(cluster: str, reading: Reading) -> str:
+    """Say what becomes of PostgreSQL now that a cluster is gone; empty if no Patroni used it."""
+    live = [each for each in reading.scopes if each.is_live]
+    fates: dict[str, list[str]] = {}
+    for each in live:
+        fates.setdefault(_fate(each), []).append(each.name)
+    lines = [
+        f"{'Each of the PostgreSQL clusters' if names[1:] else 'PostgreSQL cluster'}"
+        f" {some_of(names, _MOST)} {fate}."
+        for fate, names in fates.items()
+    ]
+    if reading.doubt:
+        lines.append(f"Any Patroni that was not seen loses its primary ({reading.doubt}).")
+    advice = "To bring it back, see `etcd-cluster help destroy/the-final-snapshot`."
+    return "\n  ".join([f"cluster {cluster} is gone.", *lines, advice]) if lines else ""
+
+
+def _fate(scope: Scope) -> str:
+    if scope.stays_paused:
+        return "keeps its primary only while it stays paused, and cannot fail over"
+    if scope.is_failsafe:
+        return "is in failsafe mode, and loses its primary as soon as one member does not answer"
+    return "loses its primary, and takes no writes until Patroni has an etcd again"
+
+
 def live_names(scopes: Sequence[Scope]) -> str:
     """Name the live scopes as part of a sentence; empty if there are none."""
     names = [each.name for each in scopes if each.is_live]

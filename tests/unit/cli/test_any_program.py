@@ -25,6 +25,7 @@ from etcd_component.state.values import as_secret, revealed
 from tests.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
+from tests.unit.demotions import scope
 from tests.unit.exported import stack_of
 from tests.unit.moving import keys
 from tests.unit.recording import cluster, recorded
@@ -261,3 +262,28 @@ def test_preflight_asks_the_machines_of_the_state(state, monkeypatch, capsys):
     monkeypatch.setattr("etcd_component.ssh.client.run_once", lambda *_: (255, "", "it is off"))
     assert run("preflight", "prod", state=state)[0] == 1
     assert capsys.readouterr().out.count("not checked: it is off") == 3
+
+
+@pytest.mark.parametrize(
+    ("reading", "status", "closing"),
+    [
+        (Reading((scope(),)), 0, "PostgreSQL cluster main loses its primary"),
+        (Reading((scope(), scope("b"))), 0, "clusters main and b loses its primary"),
+        (Reading((scope(paused=True),)), 0, "only while it stays paused"),
+        (Reading((scope(is_failsafe=True),)), 0, "as soon as one member does not answer"),
+        (Reading(error="no answer"), 0, "not seen loses its primary (no answer)"),
+        (Reading((scope(),)), 1, "serves the running PostgreSQL cluster main"),
+        (Reading(), 0, ""),
+    ],
+)
+def test_a_confirmed_destroy_warns_of_patroni_first_and_last(
+    state, capsys, reading, status, closing
+):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(destroy, "_destroy", lambda *_: destroy.terminal.say("PULUMI") or status)
+        patch.setattr(destroy.scopes, "read", lambda _: reading)
+        patch.setattr(logins, "problem", lambda login: "")
+        assert run("destroy", "prod", "--yes", "--all", state=state)[0] == status
+    before, after = capsys.readouterr().err.split("PULUMI")
+    assert ("warning: " in before) == ("warning: " in after) == bool(closing)
+    assert closing in after
