@@ -80,6 +80,8 @@ def _shortest(full_name: str) -> str:
     parts = StackName.parse(full_name)
     if parts.project != settings().get("name"):
         return full_name
+    if not (parts.organization or is_cloud(backend_url())):
+        return parts.name
     with suppress(backend.PulumiError):
         if backend.full_name(parts.name) == full_name:
             return parts.name
