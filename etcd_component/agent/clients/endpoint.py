@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from dataclasses import asdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.runtime import node_state
@@ -30,7 +30,7 @@ def run(run: Run) -> None:
     healthy = for_each(lambda member: _serves(client, member.client_url), members)
     serving = tuple(each.name for each, serves in zip(members, healthy) if serves)
     state = node_state.read(run.paths)
-    is_full = "NOSPACE" in _health(client, instance.client_url)
+    is_full = "NOSPACE" in _health(client, instance.client_url).get("reason", "")
     has_changed = bool(state.endpoint_changed_at)
     print_json(asdict(Endpoint(age(state, time.time()), has_changed, serving, is_full)))
 
@@ -47,11 +47,12 @@ def age(state: NodeState, now: float) -> int:
 
 def _serves(client: Client, url: str) -> bool:
     answers = (_health(client, url, "?exclude=NOSPACE") for _ in attempts(_ELECTION_SECONDS))
-    return any('"health":"true"' in each for each in answers)
+    return any(each.get("health") == "true" for each in answers)
 
 
-def _health(client: Client, url: str, query: str = "") -> str:
+def _health(client: Client, url: str, query: str = "") -> dict[str, Any]:
     try:
-        return client.text(url, f"/health{query}", SHORT)
+        answer = client.connection(url).get_json(f"/health{query}", SHORT)
     except ApiError:
-        return ""
+        return {}
+    return answer if isinstance(answer, dict) else {}

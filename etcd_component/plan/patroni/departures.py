@@ -78,7 +78,9 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
 def _delays_cure(plan: ClusterPlan, change: Change) -> bool:
     if change is Change.REMOVAL:
         return False  # Members leave after all other steps.
-    if plan.pki.replaces_expired_ca or any(each.raises_quota for each in plan.staying):
+    if plan.pki.replaces_expired_ca:
         return True
-    # Lost members are removed, and damaged ones rejoin, before the restarts.
-    return change is not Change.RESTART and bool(_lost(plan) or plan.rejoining)
+    if change is Change.RESTART:
+        return any(each.raises_quota for each in plan.staying)
+    # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts.
+    return bool(_lost(plan) or plan.rejoining)

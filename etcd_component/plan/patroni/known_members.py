@@ -62,10 +62,10 @@ def wait_before(
         " of a member (10 x ttl, at least 300 s, plus three cycles), and without one it loses its"
         " primary"
     )
-    # A restart may bring the higher quota of an interrupted update. A removal frees no space.
+    # A higher quota takes effect with the restarts. A removal comes later, and frees no space.
     needs_space = departure.change is not Change.REMOVAL and any(s.is_full for s in seen.values())
     if departure.delays_cure or needs_space or not (usable and going & serving):
-        text = f"{reason}. The cluster is in trouble, so the update does not wait for that"
+        text = f"{reason}. A recovery comes first, so the update does not wait for that"
         return Wait(0, subject, text, _IF_CUT_OFF)
     seconds = math.ceil(longest - age)
     return Wait(seconds, subject, f"{subject} waits {seconds} s, because {reason}", _WHILE_WAITING)
@@ -80,15 +80,18 @@ def longest_wait(
 
 
 def announced(stack: StackPlan) -> Iterator[Problem]:
-    """Warn in a preview of each wait. An update says it when the wait begins."""
+    """Warn in a preview of each wait that an earlier one does not cover."""
     for plan in stack.clusters:
         name = plan.cluster.name
         if (seen := stack.observed.endpoints.get(name)) is None:
             continue
         scopes = exposed(plan, stack.observed.patroni[name].reading)
+        waited = 0
         for change in Change:
             departures = [each for each in plan.departures if each.change is change]
-            if wait := longest_wait(departures, scopes, seen):
+            wait = longest_wait(departures, scopes, seen)
+            if wait and not 0 < wait.seconds <= waited:
+                waited = max(waited, wait.seconds)
                 remedy = by_hand(Action.DECIDE, wait.advice + ".")
                 yield Problem(plan.place, wait.text, remedy, is_warning=True, separator=".\n  ")
 

@@ -46,6 +46,7 @@ EDITS = {
 def test_the_only_known_member_stays_until_another_is_old_enough(change):
     after = EDITS[change]
     assert f"the {change} of etcd-1 waits 300 s, because Patroni in scope main" in announced(after)
+    assert announced(after).count(" s, because") == 1
     assert "waits 1 s" in announced(after, third=replace(YOUNG, age=329))
     assert not announced(after, third=replace(YOUNG, age=330))
     assert not announced(after, founders=3)
@@ -117,6 +118,12 @@ def test_a_full_database_hurries_a_restart_but_no_removal():
     full = replace(YOUNG, is_full=True)
     assert "does not wait" in announced(EDITS["restart"], second=full)
     assert "waits 300 s" in announced(WITHOUT_FIRST, second=full)
+
+
+def test_a_higher_quota_hurries_a_new_address_only_if_the_database_is_full():
+    both = with_first(of_members(1, 2, 3, **MORE_QUOTA), node=node("10.10.10.99"))
+    assert "the change of the endpoint of etcd-1 waits" in announced(both)
+    assert " waits " not in announced(both, second=replace(YOUNG, is_full=True))
 
 
 def test_a_removal_still_waits_after_a_cure_in_the_same_update():
