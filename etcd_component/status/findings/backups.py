@@ -9,6 +9,7 @@ from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
+from etcd_component.status.findings.services import unmanaged
 from etcd_component.status.results import ClusterView, Finding, Row
 
 BACKUP_OLD = FindingType(
@@ -69,7 +70,9 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
 def backup_findings(view: ClusterView) -> Iterator[Finding]:
     """Report on the backup targets, by the newest backups that any node knows."""
     now, unseen = view.observation.time, unseen_voters(view.rows)
-    backups = newest_backups(view.observation.facts.values(), now)
+    # An unmanaged timer fails once its user is deleted, and the cure for that is its removal.
+    nodes = [row.facts for row in view.rows if row.facts and "backup" not in unmanaged(row)]
+    backups = newest_backups(nodes, now)
     return target_findings(backups, now, view.cluster.name, view.serving_voter, unseen)
 
 

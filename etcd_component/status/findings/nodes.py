@@ -16,7 +16,9 @@ from etcd_component.status.findings.files import (
     former_tool_findings,
 )
 from etcd_component.status.findings.next_start import start_findings
+from etcd_component.status.findings.python import python_findings
 from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.services import service_findings
 from etcd_component.status.findings.units import unit_findings
 from etcd_component.status.results import RUN_UPDATE, Finding, Row
 
@@ -129,6 +131,7 @@ def node_findings(
             note=True,
             separator=". Fix: ",
         )
+    yield from python_findings(row, files, facts)
     if not facts.owner:
         yield row.repairable(OWNER, "the node is no longer claimed by this stack")
     if not facts.program or (files.rolled_out and facts.program != files.program):
@@ -153,6 +156,7 @@ def node_findings(
     yield from drift
     yield from unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes))
     yield from exporter_findings(row, files, facts)
+    yield from service_findings(row)
     yield from fence_findings(row, files, facts)
     yield from former_tool_findings(row, facts)
 

@@ -1,0 +1,41 @@
+"""The finding about a service that has outlived its declaration."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.text import Text
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
+from etcd_component.status.results import Finding, Row
+
+UNMANAGED_SERVICE = FindingType(
+    "unmanaged-service",
+    Section.REPAIR,
+    "The node has a timer, the exporter, Pigsty's files or a leader's zone that the stack lacks."
+    " A repair removes it; to keep it, declare it instead.",
+    hidden_by=Condition.UPDATE | Condition.PENDING_RESTART,
+)
+
+_WORDS = {
+    "backup": Text("the timer of {etcd_backup}"),
+    "defrag": Text("the timer of {etcd_defrag}"),
+    "exporter": Text("the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir})"),
+    "leader-zone": Text("the preference of {etcd_leader_zone}"),
+    "pigsty-paths": Text("the files of {etcd_pigsty_paths}"),
+}
+
+
+def unmanaged(row: Row) -> list[str]:
+    """Return the services on a node of this stack for which the state has no step."""
+    files = row.declared.files if row.declared else None
+    if not (files and row.facts and row.facts.owner == files.owner):
+        return []
+    return [name for name in row.facts.services if name not in files.services]
+
+
+def service_findings(row: Row) -> Iterator[Finding]:
+    """Report each unmanaged service."""
+    for name in unmanaged(row):
+        message = Text(
+            "its node has {service}, which the stack lacks and a repair removes",
+            service=_WORDS[name],
+        )
+        yield row.repairable(UNMANAGED_SERVICE, message)
