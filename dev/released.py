@@ -10,6 +10,7 @@ COMMITS: Final = {
     "0.3": "5bddb329",
     "0.4": "158b729b",
     "0.5": "859cf32f",
+    "0.6": "0e53bf64",
 }
 """The commit of each release."""
 

@@ -49,7 +49,7 @@ def upgrade(nodes, stack):
     assert "safeguard" in leave.stderr
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, connect, client_of):
     stack = project.stack(inventory(nodes, 3))
     stack.environment |= REAL_EXPORT

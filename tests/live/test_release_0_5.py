@@ -20,7 +20,7 @@ KEPT = {"pg-main": CLIENTS["pg-main"], "tool": TOOL}
 VARIABLES = SETTINGS | {"etcd_defrag": True, "etcd_cert_logins": True, "etcd_clients": KEPT}
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, connect, client_of):
     stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **VARIABLES))
     stack.environment |= REAL_EXPORT

@@ -18,7 +18,7 @@ from tests.live.release import CLIENTS, SETTINGS, identity, record
 pytestmark = pytest.mark.feature("release-0.2")
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
@@ -66,7 +66,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
 
 
 @pytest.mark.feature("release-0.3")
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
