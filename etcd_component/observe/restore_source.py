@@ -22,7 +22,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore.kept_data import TIME_SUFFIX
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
-from etcd_component.shared.values.times import how_old, utc
+from etcd_component.shared.values.times import agreed_time, how_old, utc
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
@@ -37,10 +37,12 @@ class FoundBackup:
 
     instance: str
     entry: Entry
+    found_at: float
+    """The time of the search, by most clocks of the nodes and this machine."""
 
     def __str__(self) -> str:
         entry = self.entry
-        age = how_old(time.time() - entry.taken)
+        age = how_old(self.found_at - entry.taken)
         keys = "" if entry.keys is None else f", {entry.keys:,} keys"
         version = f", written by etcd {entry.version}" if entry.version else ""
         return (
@@ -57,6 +59,8 @@ class _Answer:
     """Why targets cannot be read, by name."""
     failure: str = ""
     """Why the node did not answer."""
+    lead: float = 0
+    """The node's clock is this many seconds ahead of this machine's."""
 
 
 def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | None:
@@ -103,7 +107,7 @@ def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) ->
         printed = nodes.run_agent(ssh_client, arguments, nodes.LIST_SECONDS, stdin)
         document = document_in(printed, "entries")
         entries = [Entry(**entry) for entry in document["entries"]]
-        return _Answer(voter.name, entries, document["errors"])
+        return _Answer(voter.name, entries, document["errors"], lead=document["now"] - time.time())
     except InspectionError as error:
         return _Answer(voter.name, failure=str(error))
     except (TypeError, KeyError):
@@ -114,7 +118,10 @@ def _copies(
     previous: ClusterRecord, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
 ) -> list[FoundBackup]:
     """All whole copies of what `from` means. Raises InvalidValue without any."""
-    found = [FoundBackup(answer.instance, entry) for answer in answers for entry in answer.entries]
+    now = agreed_time(time.time(), (answer.lead for answer in answers if not answer.failure))
+    found = [
+        FoundBackup(answer.instance, entry, now) for answer in answers for entry in answer.entries
+    ]
     gaps = _gaps(cluster, answers)
     if wanted.kept:
         return _newest_kept(wanted.kept, found, gaps)
@@ -175,7 +182,9 @@ def _latest(
     ]
     is_formed = previous.is_formed
     stack = stack_id(cluster, owner)
-    return str(latest_backup.choose(candidates, gaps, stack, time.time(), is_formed=is_formed))
+    return str(
+        latest_backup.choose(candidates, gaps, stack, found[0].found_at, is_formed=is_formed)
+    )
 
 
 def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:

@@ -9,6 +9,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
+from etcd_component.status.findings.local_clock import LOCAL_CLOCK
 from etcd_component.status.findings.members import NOT_HEALTHY
 from etcd_component.status.findings.no_answer import NOT_INSPECTED, SSH_LIMIT
 from etcd_component.status.results import Finding, Report
@@ -47,7 +48,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
         if len(findings) > _MAX_FINDINGS:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
         yield join("\n", lines)
-    yield from _ssh_limits(report)
+    yield from _notes_on_updates(report)
     for loss in split_brain.losses(report.sides, plan):
         yield f"cluster {report.cluster.name}: {loss}"
     if reached:
@@ -59,9 +60,10 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
             )
 
 
-def _ssh_limits(report: Report) -> Iterator[str]:
-    if limits := [finding for finding in report.findings if finding.type is SSH_LIMIT]:
-        yield replace(limits[0], member=", ".join(each.member for each in limits)).line
+def _notes_on_updates(report: Report) -> Iterator[str]:
+    for kind in (SSH_LIMIT, LOCAL_CLOCK):
+        if notes := [each for each in report.findings if each.note and each.type is kind]:
+            yield replace(notes[0], member=", ".join(each.member for each in notes)).line
 
 
 def _is_drift(finding: Finding, *, reached: bool) -> bool:

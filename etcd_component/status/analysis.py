@@ -44,7 +44,7 @@ def analyze(observation: Observation) -> Report:
             for alarm in observation.status.alarms
         ),
         findings_of(view),
-        newest_backups(observation.facts.values(), observation.time),
+        newest_backups(observation.facts.values(), observation.agreed_time),
         observation.status.alarms,
         view.situation,
         unreliable_voters(rows),

@@ -16,6 +16,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.patroni.scope import Reading, Scope
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
+from etcd_component.shared.values import times
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
@@ -143,6 +144,17 @@ class Observation:
     def inspected(self) -> dict[str, Facts]:
         """Return the facts of the nodes that were inspected, by instance."""
         return {name: facts for name, facts in self.facts.items() if isinstance(facts, Facts)}
+
+    @property
+    def clock_leads(self) -> list[float]:
+        """Return the seconds by which the clock of each node is ahead of this machine's."""
+        clocks = (facts.readings.clock for facts in self.inspected.values())
+        return [clock.read - clock.asked for clock in clocks if clock.read and clock.asked]
+
+    @property
+    def agreed_time(self) -> float:
+        """Return `time`, or that of the nodes if they outvote this machine's clock."""
+        return times.agreed_time(self.time, self.clock_leads)
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ def run(run: Run) -> None:
             say(f"{name}: {error}")
             continue
         say(f"{target}:")
-        say(join("\n", table(held, time.time(), settings.directories.get(name, ""))))
+        say(join("\n", table(held, time.time())))
     if not all_answer:
         raise SystemExit(1)
 

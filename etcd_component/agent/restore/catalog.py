@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -43,7 +44,7 @@ def run(run: Run[CatalogOptions]) -> None:
                     entries += _of_target(target, options.source, Path(work))
                 except StoreError as error:  # noqa: PERF203
                     errors[target.name] = str(error)
-    print_json({"entries": [asdict(entry) for entry in entries], "errors": errors})
+    print_json({"entries": [*map(asdict, entries)], "errors": errors, "now": time.time()})
 
 
 def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:

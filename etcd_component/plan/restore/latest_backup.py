@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from etcd_component.advice.text import Text, join
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.values.times import how_old, is_ahead
+from etcd_component.shared.values.times import how_old, is_ahead, utc
 
 _YOUNG = 86400
 """Seconds for which a new cluster may be a replacement that still waits for its data."""
@@ -74,7 +74,10 @@ def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate], 
         is_ahead(each.name.taken, now) and each.name.revision > newest.name.revision
         for each in history
     ):
-        return "a backup that is dated in the future has a higher revision than the newest"
+        return (
+            "a backup that is dated in the future has a higher revision than the newest; check"
+            f" that the time is {utc(now)}"
+        )
     if newest.is_empty and not all(each.is_empty for each in (*history, *others)):
         return "the newest backup has no keys"
     if any(

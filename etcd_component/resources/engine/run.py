@@ -71,8 +71,8 @@ class Run:
     """How `pulumi` was called."""
     saved_plan: SavedPlan | None = None
     """That of `pulumi up --plan`."""
-    machines: dict[str, str] = field(default_factory=dict)
-    """The address for each step, by its name, for `error_hook`."""
+    machines: dict[str, tuple[str, int]] = field(default_factory=dict)
+    """The address and the SSH port for each step, by its name, for `error_hook`."""
     error_hook: pulumi.ErrorHook | None = None
     warning_hook: pulumi.ResourceHook | None = None
     warned: set[str] = field(default_factory=set)

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.backups import future
-from etcd_component.shared.values.times import described_age, is_ahead
+from etcd_component.shared.values.times import described_age, is_ahead, utc
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,10 +16,10 @@ _COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": 
 _KIB = 1024
 
 
-def table(held: Listing, now: float, directory: str = "") -> Iterator[str]:
+def table(held: Listing, now: float) -> Iterator[str]:
     """The backups of a target as lines, the newest first; `now` in seconds since 1970.
 
-    `directory` is that of a target on a node.
+    It advises no deletion: to a clock that is behind, the newest good backups are in the future.
     """
     if not held.backups:
         yield "  no backup"
@@ -30,10 +29,9 @@ def table(held: Listing, now: float, directory: str = "") -> Iterator[str]:
     for row in rows:
         cells = [f"{cell:{to}{width}}" for cell, to, width in zip(row, _COLUMNS.values(), widths)]
         yield f"  {'  '.join(cells)}".rstrip()
-    if ahead := [str(each.name) for each in held.backups if is_ahead(each.name.taken, now)]:
-        yield f"  {future.counted(len(ahead))}."
-        removal = future.removal(ahead, "this target", directory)
-        yield "  If all clocks are right now, take a new backup, then " + removal
+    if any(is_ahead(each.name.taken, now) for each in held.backups):
+        yield f"  This machine's clock shows {utc(now)}. Either it is behind, or a"
+        yield "  node's was ahead. `etcd-cluster status` compares them, and says what to do."
 
 
 def _cells(backup: Backup, now: float) -> tuple[str, ...]:

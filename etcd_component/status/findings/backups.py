@@ -69,7 +69,7 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
 
 def backup_findings(view: ClusterView) -> Iterator[Finding]:
     """Report on the backup targets, by the newest backups that any node knows."""
-    now, unseen = view.observation.time, unseen_voters(view.rows)
+    now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
     # An unmanaged timer fails once its user is deleted, and the cure for that is its removal.
     nodes = [row.facts for row in view.rows if row.facts and "backup" not in unmanaged(row)]
     backups = newest_backups(nodes, now)

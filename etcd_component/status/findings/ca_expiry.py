@@ -25,7 +25,7 @@ def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
     etcd and the status take an intermediate CA as a root. OpenSSL, and so Patroni, by default
     verifies the whole chain, so it can reject members that look healthy.
     """
-    now = view.observation.time
+    now = view.observation.agreed_time
     ends: list[int] = []
     for row in view.rows:
         files = row.declared.files if row.declared else None

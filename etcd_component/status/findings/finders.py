@@ -11,6 +11,7 @@ from etcd_component.status.findings.defrag import defrag_findings
 from etcd_component.status.findings.disks import space_findings
 from etcd_component.status.findings.failed_probes import probe_findings
 from etcd_component.status.findings.future_backups import future_findings
+from etcd_component.status.findings.local_clock import clock_findings
 from etcd_component.status.findings.lost_writes import lost_write_findings
 from etcd_component.status.findings.members import member_findings
 from etcd_component.status.findings.mounts import mount_findings
@@ -42,6 +43,7 @@ class Stage(Enum):
 FINDERS: Mapping[Stage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {
     Stage.HEALTH: (
         adoption_findings,
+        clock_findings,
         cluster_findings,
         mount_findings,
         space_findings,

@@ -1,6 +1,6 @@
 """This pure module finds backups that are dated in the future.
 
-A deletion is advised only if the clocks of both the node and this machine say so.
+A deletion is advised only if the node's clock, this machine's and the majority all say so.
 """
 
 from collections.abc import Iterator
@@ -24,12 +24,13 @@ _KEEP = by_hand(Action.REFER, "keep every backup until the cluster serves again"
 
 def future_findings(view: ClusterView) -> Iterator[Finding]:
     """Report backups that are dated in the future. Without a quorum, advise no deletion."""
-    now, voter = view.observation.time, view.serving_voter
+    now, voter = view.observation.agreed_time, view.serving_voter
+    latest = max(now, view.observation.time)
     take = f"etcd-node backup --cluster {view.cluster.name}"
     shared: dict[str, list[BackupFacts]] = {}
     for name, facts in view.observation.inspected.items():
         for target in facts.backups:
-            if target.directory and (names := _confirmed([target], now)):
+            if target.directory and (names := _confirmed([target], latest)):
                 remedy = Remedy(
                     "take a new one with {take}, then {remove}",
                     take=Command(take, name),
@@ -45,7 +46,7 @@ def future_findings(view: ClusterView) -> Iterator[Finding]:
     for place, views in sorted(shared.items()):
         # The nodes that know the newest backup have listed the target last.
         newest = max(view.taken for view in views)
-        if names := _confirmed([view for view in views if view.taken == newest], now):
+        if names := _confirmed([view for view in views if view.taken == newest], latest):
             remedy = Remedy(
                 "{remove}, then run {take} on a node",
                 remove=future.removal(names, f"the backup target {place}"),

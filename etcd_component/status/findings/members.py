@@ -20,6 +20,7 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
+from etcd_component.status.findings.local_clock import is_hidden_by_clock
 from etcd_component.status.findings.no_answer import no_answer, not_inspected
 from etcd_component.status.findings.nodes import NOT_FINISHED, node_findings
 from etcd_component.status.findings.quorum_advice import regain_quorum
@@ -159,8 +160,9 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
             continue
         yield from _membership_findings(row, member)
         ssh_error = facts if isinstance(facts, str) else ""
-        yield from _answer_findings(row, member, observation.time, rows, ssh_error)
-        yield from _health_findings(row, member, observation.time)
+        if not is_hidden_by_clock(row, view):
+            yield from _answer_findings(row, member, observation.agreed_time, rows, ssh_error)
+        yield from _health_findings(row, member, observation.agreed_time)
         if isinstance(facts, str):
             yield not_inspected(row, facts)
         elif member.files is None:
@@ -168,7 +170,7 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
             yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
         elif facts is not None:
             # A repair needs a connection to etcd, and a new CA restarts the member anyway.
-            now = observation.time
+            now = observation.agreed_time
             is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):
                 is_symptom = (

@@ -54,7 +54,9 @@ def find(monkeypatch, tmp_path):
             if isinstance(answer, str):
                 raise InspectionError(answer)
             entries, errors = ([], answer) if isinstance(answer, dict) else (answer, {})
-            return "a banner\n" + json.dumps({"entries": [*map(asdict, entries)], "errors": errors})
+            return "a banner\n" + json.dumps(
+                {"entries": [*map(asdict, entries)], "errors": errors, "now": NOW}
+            )
 
         monkeypatch.setattr(nodes, "run_agent", run_agent)
         model = cluster(3, restore=wanted, **{"backup": Backup(), **settings})
@@ -195,3 +197,10 @@ def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_bega
     model = cluster(3, backup=Backup(), restore=LATEST)
     plan = plan_of(begun, model)
     assert "at revision 77" in replacement(plan, plan.restore, ())
+
+
+@pytest.mark.parametrize("revision", [50, 51])
+def test_latest_does_not_follow_a_workstation_whose_clock_is_behind(find, monkeypatch, revision):
+    previous, newest = formed(), backup(9, revision)
+    monkeypatch.setattr(time, "time", lambda: NOW - 9 * HOUR)
+    assert find([backup(DAY), newest], previous=previous).backup == newest.name

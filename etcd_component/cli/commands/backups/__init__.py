@@ -236,8 +236,7 @@ def _read(
             held = store.files()
     except (StoreError, InspectionError) as error:
         return False, f"{where}\n  {error}{access.advice(arguments)}"
-    directory = arguments["directory"] if voter else ""
-    return True, join("\n", (where, *table(listing(cluster.name, held), time.time(), directory)))
+    return True, join("\n", (where, *table(listing(cluster.name, held), time.time())))
 
 
 def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:
@@ -289,7 +288,10 @@ def _unreachable(cluster: Cluster, faults: list[str]) -> str:
 
 def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
     """Restore the newest backup on a node, and record the verification. Raises ReportedError."""
-    newest = target.listing().newest
+    held = target.listing()
+    # This machine's clock may be behind, so a later date counts unless its revision is older.
+    lowest = held.newest.name.revision if held.newest else 0
+    newest = max((each for each in held.backups if each.name.revision >= lowest), default=None)
     if newest is None:
         raise StoreError(f"there is no backup in {target.store.where}")
     with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:

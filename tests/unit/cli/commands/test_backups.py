@@ -293,3 +293,9 @@ def test_flags_for_s3_are_checked():
     assert "env NAME=value" in text
     assert "hidden" not in text
     assert "needs a shell" in printed("backups", "--s3-credentials", "a 2>/dev/null", status=3)
+
+
+def test_a_clock_that_is_behind_hides_no_backup_from_its_verification(targets, monkeypatch):
+    backup = targets.add()
+    monkeypatch.setattr("time.time", lambda: backup.name.taken - 9 * 3600)
+    assert f"{backup.name} was restored" in printed("backup-verify")

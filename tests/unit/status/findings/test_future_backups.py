@@ -8,12 +8,15 @@ import pytest
 from etcd_component.advice.remedy import Action
 from etcd_component.shared.backups.backup_names import BackupName, listing
 from etcd_component.shared.backups.table import table
+from etcd_component.shared.diagnosis.machine_readings import Clock
+from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.findings.future_backups import future_findings
 from etcd_component.status.output import formats
 from etcd_component.status.results import ClusterView
+from etcd_component.status.triage import fix
 from tests.unit.recording import cluster
 from tests.unit.status.observations import (
     DAY,
@@ -22,6 +25,7 @@ from tests.unit.status.observations import (
     healthy,
     plain_certificates,
     with_facts,
+    with_status,
 )
 
 __all__ = ["plain_certificates"]
@@ -42,10 +46,35 @@ def findings(observation, *views):
     return analyze(observation).findings
 
 
-def test_the_list_shows_it_with_the_way_to_remove_it():
-    _, row, *_, advice = table(listing("etcd", dict.fromkeys(FILES, 1)), NOW)
+def test_the_list_has_one_clock_and_so_advises_no_deletion():
+    _, row, _, *advice = table(listing("etcd", dict.fromkeys(FILES, 1)), NOW)
     assert "3 d in the future" in row
-    assert advice.endswith(f"delete the files {FUTURE}.* in this target")
+    assert "This machine's clock" in advice[0]
+    assert FUTURE not in "".join(advice)
+
+
+def with_clocks(seen, own, of_nodes):
+    for seq in (1, 2, 3):
+        seen = with_facts(seen, seq, readings=Readings(clock=Clock(of_nodes, own, own)))
+    return replace(seen, time=own)
+
+
+@pytest.mark.parametrize("error", [-DAY, DAY, 9000 * DAY])
+def test_a_wrong_clock_here_is_not_blamed_on_backups_or_certificates(observation, error):
+    (finding,) = findings(with_clocks(observation, NOW + error, NOW), {})
+    assert (finding.key, finding.note) == ("local-clock", True)
+
+
+def test_a_certificate_that_has_expired_only_here_is_not_renewed(observation):
+    seen = with_clocks(observation, NOW + 9000 * DAY, NOW)
+    for seq in (1, 2, 3):
+        seen = with_status(seen, seq, error="expired", expired=True, certificate=b"", healthy=False)
+    assert [step.action for step in fix.steps_of(analyze(seen))] == [Action.SET_CLOCK]
+
+
+def test_nodes_that_are_all_behind_get_no_backup_deleted(observation):
+    found = findings(with_clocks(observation, NOW, NOW - 9 * DAY), {"ahead": (PAST,), "taken": 0})
+    assert not [each for each in found if PAST in each.message]
 
 
 def test_the_advised_command_deletes_only_that_backup(observation, tmp_path):
