@@ -30,7 +30,7 @@ from etcd_component.plan.machines import (
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
 from etcd_component.plan.patroni import demotions, known_members
-from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations
+from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import etcd_bugs, preferred_leaders, versions, zones
@@ -90,6 +90,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         _each_cluster(conflicts.must_wait_for_adoption),
     ],
     Stage.EDIT: [
+        wrong_clock.valid_on_nodes,
         _each_cluster(conflicts.must_wait),
         _each_cluster(conflicts.must_wait_for_valid_ca),
         removals.unsafe,

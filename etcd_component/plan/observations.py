@@ -131,6 +131,8 @@ class Observations:
     """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
+    clocks: Mapping[str, int] = field(default_factory=dict)
+    """The nodes of these instances, whose CA seems out of date, have told their time."""
     machines: Mapping[Machine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """A cluster that gets a higher quota without some of its machines lists these members."""

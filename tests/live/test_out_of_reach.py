@@ -101,16 +101,17 @@ def test_a_login_of_a_domain_on_a_workstation_whose_clock_is_behind(nodes, proje
         "import runpy, time; real = time.time; time.time = lambda: real() - 9 * 3600;"
         " runpy.run_module('etcd_component', run_name='__main__')"
     )
-    for command in "backups", "status":
+    for command in "backups", "status", "preflight":
         text = subprocess.run(
             [sys.executable, "-c", behind, command, stack.name],
             cwd=project.program,
             env=project.environment | stack.environment,
             stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
             text=True,
             check=False,
         ).stdout
         print(text)
-        assert "machine's clock" in text
+        assert re.search("machine's clock|valid by the nodes' clocks", text)
         assert not re.search("rm -f|pulumi up", text)
     stack.destroy()

@@ -8,8 +8,10 @@ import pytest
 from dev.authority import Authority
 from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
+from etcd_component.plan.pki.wrong_clock import valid_on_nodes
 from etcd_component.preview.changes.summary import planned
 from tests.expiry import redated
+from tests.unit.checking import having_seen
 from tests.unit.exported import state_after
 from tests.unit.external_cas import after, refusal
 from tests.unit.plans import stack_plan_of
@@ -96,3 +98,12 @@ def test_a_postdated_ca_signs_only_after_members_have_restarted_with_its_renewal
     for part in ("CA 2 is renewed", "restart one after another"):
         assert part in summary(previous, cluster(3, **trusted))
     assert refusal(with_pem(previous, CA_CERTIFICATE, "etcd-ca-2", VALID), **signing) == ""
+
+
+@pytest.mark.parametrize(("days_ahead", "is_refused"), [(None, False), (0, False), (3, True)])
+def test_a_ca_that_is_valid_on_the_nodes_is_not_cured(days_ahead, is_refused):
+    former = state_after(recorded(MODEL))
+    previous = with_pem(former, CA_CERTIFICATE, "etcd-ca", POSTDATED, has_signed=True)
+    clocks = {} if days_ahead is None else {"etcd-1": time.time() + days_ahead * 86400}
+    plan = having_seen(stack_plan_of(previous, MODEL), clocks=clocks)
+    assert bool([*valid_on_nodes(plan)]) is is_refused
