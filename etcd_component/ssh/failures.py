@@ -158,8 +158,9 @@ def of_other_machine(login: Login, offered: str) -> Failure | None:
     )
     words = Text(
         "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"
-        " host key. To keep the new addresses, write each in its machine's {line}, keep {etcd_seq},"
-        " and run `pulumi up`. If one machine is a clone of another, give it its own host keys"
+        " host key. To keep the new addresses instead, delete them from known_hosts, write each"
+        " in the {line} with its machine's {etcd_seq}, and run `pulumi up`. If one machine is a"
+        " clone of another, give it its own host keys"
     )
     failed = failure(problem, by_hand(Action.DECIDE, words) + _if_new(login), Kind.HOST_KEY)
     failed.answered_by = owner.name

@@ -135,3 +135,17 @@ def test_a_project_is_ready_once_its_nodes_reach_the_mirror(nodes, user, flag, f
     user.types(f"sed -i s,/wrong,, my-etcd/{file}")
     assert "The project is ready" in user.types(f"{init} --mirror {mirror}", UNLOCK)
     user.types("cd my-etcd; pulumi up", *UP)
+
+
+@pytest.mark.slow
+def test_the_error_for_an_added_node_leads_to_init(nodes, user):
+    user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; uv tool install ./*.whl")
+    init = f"etcd-cluster init my-etcd --stack test --node {nodes.address(0)} --ssh-user admin"
+    user.types(init, STATE, *NEW, ("Save it", ""), (TRUST, "y"))
+    file = user.home / "my-etcd/stacks/Pulumi.test.yaml"
+    added = rf"\1{nodes.address(1)}: {{ etcd_seq: 2 }}\n\g<0>"
+    file.write_text(re.sub(rf"(?m)^( +){nodes.address(0)}:", added, file.read_text()))
+
+    screen = user.types("cd my-etcd; ! pulumi preview", UNLOCK)
+    advised = re.search("`(etcd-cluster init .*?)`", " ".join(screen.split()))[1]
+    assert user.types(f"cd my-etcd; {advised}", UNLOCK, (TRUST, "y")).count("preflight passed") == 2
