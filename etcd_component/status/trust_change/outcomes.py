@@ -11,9 +11,6 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import NO_SUITE, NO_VERSION
 from etcd_component.shared.patroni.scope import Scope
 
-UNLOGGED = "etcd's log level hides whether they do"
-"""The detail of a rejection that is only inferred from a connection that came back."""
-
 
 class UnprovenError(Exception):
     """The members cannot show whether Patroni survives the change, so the update goes on."""
@@ -59,12 +56,12 @@ class RejectedError(StopError):
     def __init__(
         self, scopes: Sequence[Scope], member: str, hosts: Sequence[str], detail: str
     ) -> None:
-        """`detail` is that of a `Rejection`."""
+        """`detail` is that of a `Rejection`, or empty if no member has logged one."""
         step = None
         if detail in {NO_VERSION, NO_SUITE}:
             step = Manual(Action.UNDO_EDIT, Text("undo the edit of {etcd_options}"))
-        fail = "may fail" if detail == UNLOGGED else "fail"
-        evidence = f"handshakes of {some_of(hosts)} with {member} {fail} ({detail})"
+        result = f"fail ({detail})" if detail else "may fail (etcd's log level hides that)"
+        evidence = f"handshakes of {some_of(hosts)} with {member} {result}"
         super().__init__(scopes, evidence, step)
 
 

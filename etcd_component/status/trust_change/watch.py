@@ -20,7 +20,6 @@ from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.clients import DIVERT, RECONNECT, Handshakes
 from etcd_component.status.trust_change.members import Members
 from etcd_component.status.trust_change.outcomes import (
-    UNLOGGED,
     RejectedError,
     SilentError,
     UnprovenError,
@@ -207,7 +206,7 @@ class Watch:
             if failed := [each for each in failed if each.detail != NO_CERTIFICATE]:
                 raise self._rejected(name, failed)
         if self._settings.log_level in {"error", "panic", "fatal"}:
-            failed = [Rejection(HANDSHAKE, each, UNLOGGED) for each in hosts]
+            failed = [Rejection(HANDSHAKE, each) for each in hosts]
             raise self._rejected(self._changed[0], failed)
 
 
