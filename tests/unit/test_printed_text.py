@@ -184,6 +184,7 @@ def test_there_is_no_second_filter(having):
         "shared/io/printable.py",
         "status/output/formats.py",  # Our own colours.
         "inventory/values/__init__.py",  # Quotes the user's input as it is written in YAML.
+        "inventory/values/characters.py",  # Refuses an input, and filters no output.
     }
 
 
