@@ -79,9 +79,9 @@ def _inspect_cluster(
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     if detours := _through_peers(cluster, statuses, facts, tunnels):
         # Those that answer are asked again, so that the positions in their logs compare.
-        silent = {url: each for url, each in statuses.items() if not each.reached}
+        unreached = {url: each for url, each in statuses.items() if not each.reached}
         statuses, cluster_status = query_members(
-            cluster, tls, tunnels | detours, known=silent, read_scopes=read
+            cluster, tls, tunnels | detours, known=unreached, read_scopes=read
         )
     # Former members have no login, so they are reached through a node if the members were.
     urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]

@@ -50,7 +50,7 @@ def test_a_stopped_sshd_and_a_rate_limit_are_named(nodes, project):
         assert read_status(stack).findings == {("etcd-1", "ssh-limit")}
         stack.edit(etcd_snapshot_count=20000, etcd_backup=True, etcd_defrag=True)
         assert "ufw limit" in words(stack.preview())
-        failed = words(stack.up(check=False))
+        failed = words(stack.attempt("up", "--yes", "--skip-preview"))
         assert "runs (its etcd accepts connections" in failed
         assert not re.search(DEAD, failed)
         fix = re.search("`(ufw prepend .*?)`", failed)[1]

@@ -146,6 +146,6 @@ def test_the_error_for_an_added_node_leads_to_init(nodes, user):
     added = rf"\1{nodes.address(1)}: {{ etcd_seq: 2 }}\n\g<0>"
     file.write_text(re.sub(rf"(?m)^( +){nodes.address(0)}:", added, file.read_text()))
 
-    screen = user.types("cd my-etcd; ! pulumi preview", UNLOCK)
+    screen = user.types("cd my-etcd; ! pulumi preview", UP[0])
     advised = re.search("`(etcd-cluster init .*?)`", " ".join(screen.split()))[1]
     assert user.types(f"cd my-etcd; {advised}", UNLOCK, (TRUST, "y")).count("preflight passed") == 2

@@ -10,14 +10,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from etcd_component.cli import terminal
-from etcd_component.cli.engine import changes, flag_advice
+from etcd_component.cli.engine import changes, flag_advice, lost_connections
 from etcd_component.cli.engine.changes import Change
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.remote_agent import transcript
-from etcd_component.ssh import plugin_errors
 from etcd_component.state import backend, results
 
 _CONSEQUENCE: Final = re.compile(
@@ -37,7 +36,13 @@ class Report:
     """Prints the steps of an update as they end, and the outcome last."""
 
     def __init__(
-        self, progress: Progress, previewed: set[str], *, is_preview: bool, is_destroy: bool = False
+        self,
+        progress: Progress,
+        previewed: set[str],
+        *,
+        is_preview: bool,
+        is_destroy: bool = False,
+        stack: str = "",
     ) -> None:
         """`previewed` collects the messages of a preview, for the report of its update."""
         self._progress, self._is_preview, self._is_destroy = progress, is_preview, is_destroy
@@ -48,8 +53,9 @@ class Report:
         self._restarted: list[str] = []
         self._removed: list[str] = []
         """The update has deleted these clusters and monitors, of which the program says nothing."""
-        self._lost_machines: dict[str, str] = {}
-        """Several steps may fail for one machine. Each cause has the explanation of the first."""
+        self._stack = stack
+        self._step_errors: dict[str, str] = {}
+        """A destroy leaves this empty, because it explains lost connections itself."""
         self._is_cancelled = False
         self._errors: list[str] = []
         self._counts: Mapping[str, int] = {}
@@ -177,8 +183,8 @@ class Report:
             self._warn_of_node(urn, text)
             self._tell_progress()
             return
-        if urn and severity == "error":
-            self._explain(urn, text)
+        if severity == "error" and _is_step(urn) and not self._is_destroy:
+            self._step_errors.setdefault(_name(urn), text)
         if _is_step(urn) and (failure := _FAILED_COMMAND.fullmatch(text)):
             self._running.pop(urn, None)  # The error repeats the output.
             self._warn_of_node(urn, failure[2])
@@ -193,12 +199,6 @@ class Report:
             self._progress.tell(text)
         else:
             self._messages.add(text, is_warning=severity == "warning")
-
-    def _explain(self, urn: str, error: str) -> None:
-        """Note an error that means a lost machine. A destroy gives advice of its own for that."""
-        if _is_step(urn) and not self._is_destroy:
-            text = plugin_errors.explanation(_name(urn), "", error)
-            self._lost_machines.setdefault(text.removeprefix(_name(urn)), text)
 
     def _warn_of_node(self, urn: str, output: str) -> None:
         """The program repeats these in the same words, so each is shown once."""
@@ -233,7 +233,7 @@ class Report:
         yield from self._messages.closing(has_succeeded=not status)
         causes = [error for error in self._errors if not _CONSEQUENCE.fullmatch(error)]
         yield from map(flag_advice.reworded, dict.fromkeys(causes or self._errors))
-        yield from self._lost_machines.values()
+        yield from lost_connections.explained(self._step_errors, self._stack)
         if status and not (self._errors or self._has_complained):
             yield f"error: pulumi has ended with status {status}"
 

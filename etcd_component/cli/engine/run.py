@@ -101,7 +101,9 @@ def _reported(
     def run(*words: str, is_preview: bool) -> process.Ending:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
         with progress.shown(activity, in_logs=True) as waiting:
-            report = Report(waiting, shown, is_preview=is_preview, is_destroy=command == "destroy")
+            report = Report(
+                waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
+            )
             ending = process.with_events(
                 [*words, "--stack", stack], report.read_event, report.read_error
             )

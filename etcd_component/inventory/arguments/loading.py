@@ -179,7 +179,10 @@ class _Load:
             ignored |= {SITE_FILE}
             given.pop("checksumsFile", None)
         environ = {key: value for key, value in environ.items() if key not in ignored}
-        context = {"previous": self.assumptions.previous, "offline": self._tree.offline}
+        context: dict[str, Any] = {
+            "previous": self.assumptions.previous,
+            "offline": self._tree.offline,
+        }
         return parse_settings(given.get, environ, self.shared, _BOOT_SECONDS, **context)
 
     def report_empty(self) -> None:

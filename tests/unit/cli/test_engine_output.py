@@ -15,6 +15,7 @@ from etcd_component.cli.engine.report import Report
 from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.status.collect import signs_of_life
 
 STEP = f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}${resource_types.COMMAND}::"
 MACHINE = "urn:pulumi:prod::etcd::cloud:index:Machine::vm"
@@ -138,6 +139,14 @@ def test_a_removal_counts_as_done_only_after_a_success(printed):
         f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}::two", "delete", event="resOutputsEvent"
     )
     assert "Removed from the stack: cluster two." in printed(gone, is_preview=False)
+
+
+def test_a_machine_whose_etcd_answers_is_not_called_dead(printed, monkeypatch):
+    monkeypatch.setattr(signs_of_life, "of_machine", lambda _, host: f"{host} answers")
+    error = "after 10 failed attempts: dial tcp 10.0.0.1:22: connect: connection refused"
+    text = printed(said(error, "error", urn=f"{STEP}etcd-1-tls"), is_preview=False, status=1)
+    assert "runs (10.0.0.1 answers)" in text
+    assert "dead-machine" not in text
 
 
 def test_a_machine_that_is_down_is_named_once_and_last(printed):

@@ -1,0 +1,43 @@
+"""The explanations of steps that had no connection. Under `pulumi`, a hook gives them."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from functools import cache, partial
+
+from etcd_component.model import resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.ssh import DEFAULT_PORT
+from etcd_component.ssh.plugin_errors import explanation
+from etcd_component.state import backend
+from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
+from etcd_component.status.collect import signs_of_life
+
+
+def explained(errors: Mapping[str, str], stack: str) -> list[str]:
+    """Explain these errors, which are by step. Of several with one cause, the first is named."""
+    # Other errors are not worth reading the state.
+    if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
+        return []
+    previous, by_cause = _record(stack), dict[str, str]()
+    sign_of_life = cache(partial(signs_of_life.of_machine, previous))
+    for step, error in errors.items():
+        text = explanation(step, *_machine(previous, step), error, sign_of_life)
+        by_cause.setdefault(text.removeprefix(step), text)
+    return [*by_cause.values()]
+
+
+def _record(stack: str) -> StackRecord:
+    if stack:
+        with suppress(ReportedError):
+            return from_export(backend.export_state(stack), resource_types.PACKAGE)
+    return UNAVAILABLE
+
+
+def _machine(previous: StackRecord, step: str) -> tuple[str, int]:
+    """Return the address and the SSH port for a step of an instance, as far as they are known."""
+    # One name may begin with another, and the longer one sorts last.
+    for name, record in sorted(previous.instances.items(), reverse=True):
+        if step.startswith(f"{name}-") and record.pinned_login:
+            return record.address, record.pinned_login.port
+    return "", DEFAULT_PORT
