@@ -23,7 +23,10 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
             is_urgent = _delays_cure(plan, change)
-            yield Departure(change, tuple(going), others, founders, arriving, is_urgent)
+            # Patroni knows some adopted member, but the others may have joined just before.
+            is_unsure = plan.adoption and not founders.isdisjoint(going)
+            known = frozenset() if is_unsure else founders
+            yield Departure(change, tuple(going), others, known, arriving, is_urgent)
 
     yield from departure(Change.NEW_ENDPOINT, readdressed, before)
     if before and before.keys() <= {*readdressed}:
@@ -64,14 +67,14 @@ def _readdressed(plan: ClusterPlan) -> list[str]:
 
 
 def _founders(plan: ClusterPlan) -> frozenset[str]:
-    """Return none for an adopted cluster, whose members may have joined just before."""
-    if plan.adoption:
-        return frozenset()
+    """Return the founded or adopted members. A restore lets them join at the same endpoints."""
     names = (entry.partition("=")[0] for entry in plan.previous.founders or ())
     return frozenset(
         each.name
         for each in map(plan.previous.of, names)
-        if each.is_present and not each.move.count and each.reports.join.member != "joined"
+        if each.is_present
+        and not each.move.count
+        and (plan.restore_number or each.reports.join.member != "joined")
     )
 
 

@@ -25,7 +25,7 @@ class Departure:
     others: Mapping[str, Node | None] = field(repr=False)
     """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""
     founders: frozenset[str]
-    """These members are as old as the cluster, so every list of its members has had them."""
+    """These members have been there from the start, so Patroni knows their first endpoints."""
     arriving: frozenset[str]
     """These members get their endpoints earlier in the same update."""
     delays_cure: bool

@@ -1,16 +1,17 @@
 """An update waits before it takes away the last member that Patroni is sure to know."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import known_members
+from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import Reading
 from etcd_component.shared.protocol.endpoint import Endpoint
 from tests.unit.checking import having_seen
 from tests.unit.demotions import grown, of_members, scope
-from tests.unit.plans import stack_plan_of
+from tests.unit.plans import plan_of, stack_plan_of
 from tests.unit.recording import node
 
 ALL = ("etcd-1", "etcd-2", "etcd-3")
@@ -67,6 +68,17 @@ def test_a_founder_counts_only_if_it_serves_at_its_first_endpoint():
     assert "waits" in announced(WITHOUT_FIRST, founders=2, second=replace(YOUNG, has_changed=True))
     alone = replace(YOUNG, serving=("etcd-1", "etcd-3"))
     assert "waits" in announced(WITHOUT_FIRST, founders=2, second=None, third=alone)
+
+
+def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
+    def wait(after):
+        plan = replace(plan_of(grown(2), after), adoption=Mock())
+        seen = dict.fromkeys(ALL, YOUNG)
+        return known_members.longest_wait([*departures.planned(plan)], MAIN.scopes, seen)
+
+    assert wait(WITHOUT_FIRST).seconds == 300
+    assert not wait(of_members(1, 2))
+    assert not wait(EDITS["restart"])
 
 
 def test_a_learner_counts_only_once_it_is_promoted():
