@@ -36,7 +36,7 @@ def test_services_outlive_their_python(nodes, project):
     stack = project.stack(inventory(nodes, 1, **SERVICES))
     stack.environment |= REAL_EXPORT
     shell(nodes, FIRST, "ln -s /usr/bin/python3 /usr/local/bin/python3")
-    with_release(stack, "0.5").up()
+    with_release(stack, "0.6").up()
     before = processes(nodes, 1)
 
     shell(nodes, FIRST, "rm /usr/local/bin/python3; systemctl restart etcd_fence")

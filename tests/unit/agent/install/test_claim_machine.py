@@ -308,6 +308,12 @@ def test_stack_that_has_given_up_a_repeated_takeover_can_try_again(joined, found
     assert claim_file.read(joined.paths).owner == "new"
 
 
+def test_repeated_takeover_takes_a_raised_counter_as_done(joined, etcd, found):
+    for number in (1, 2):
+        joined.run(claim(joined, f"{ADOPT} --owner new --rejoin {number}"))
+    assert etcd.state.rejoin_done == 2
+
+
 def test_member_that_has_lost_its_configuration_is_given_back(joined, found):
     joined.run(claim(joined, f"{ADOPT} --owner new"))
     joined.paths.configuration.unlink()
@@ -324,8 +330,9 @@ def served(joined):
     own = joined.paths
     for unit in (own.backup_unit, own.defrag_unit, own.exporter):
         joined.write(paths.UNITS / f"{unit}.timer", OUR_UNIT)
-    for file in (own.backup_settings, own.preferred_leaders, own.etc / "as-put.pigsty"):
+    for file in (own.backup_settings, own.etc / "as-put.pigsty"):
         joined.write(file, "")
+    joined.run("leader-zone --owner ours --voter etcd-1")
     return joined
 
 
@@ -346,7 +353,8 @@ def test_timer_of_somebody_else_is_no_service_to_prune(joined):
 def test_unfinished_takeover_prunes_nothing(served, found):
     for options in (ADOPT, ""):
         served.run(claim(served, f"{options} --owner new --prune backup"))
-    assert services.installed(served.paths) == SERVICE_STEPS
+    # The preference of the former stack has no effect.
+    assert {*SERVICE_STEPS} - {*services.installed(served.paths)} == {"leader-zone"}
 
 
 # ---- what a claim leaves alone

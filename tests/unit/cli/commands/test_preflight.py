@@ -181,7 +181,6 @@ def test_all_problems_of_a_node_are_reported_and_the_status_is_1(
     ("out", "err", "status", "reason"),
     [
         ("", "ssh: connect to host 10.0.0.1 port 22: Connection refused\n", 255, "refused"),
-        ("", "sh: python3: not found\n", 127, "install the package python3"),
         ("", "etcd-node: this machine has Python 3.6\n", 1, "has Python 3.6"),
         # A forced command that always succeeds.
         ("welcome\n", "", 0, "unexpected output from the node: `welcome`"),
@@ -197,6 +196,12 @@ def test_a_node_without_a_result_has_not_passed(
     assert "not checked" in first
     assert reason in first
     assert "preflight passed" in second
+
+
+def test_a_node_without_python_fails_with_the_package_to_install(stack: Stack, capsys) -> None:
+    stack.answer("10.0.0.1", "", "sh: python3: not found\n", 127)
+    assert preflight.run("prod") == 1
+    assert "on 10.0.0.1, install the package python3" in " ".join(capsys.readouterr().out.split())
 
 
 def test_a_stack_that_cannot_be_read_is_an_error(
