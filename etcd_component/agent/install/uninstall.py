@@ -64,6 +64,7 @@ class _Removal:
 
     options: UninstallOptions
     paths: Paths
+    state: NodeState
     name: str = ""
     """The name of the instance; empty if none is known."""
     data: Path | None = None
@@ -135,7 +136,9 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
         # A run that follows an interruption may no longer find the record, so it must find no data.
         files.atomic_write(paths.claim, str(replace(claimed, data="", real_data="")))
     name = claim_file.held(paths).name
-    removal = _Removal(UninstallOptions(owner=run.options.owner), paths, name, data_stay=True)
+    removal = _Removal(
+        UninstallOptions(owner=run.options.owner), paths, state, name, data_stay=True
+    )
     removal.keep(f"The member and its data stay with {record.unit}.")
     # The former files are in their places.
     files.remove_tree(paths.former)
@@ -222,7 +225,7 @@ def _emptied(removal: _Removal) -> Iterator[Path]:
 def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
     paths = run.paths
     claimed = claim_file.read(paths)
-    removal = _Removal(run.options, paths)
+    removal = _Removal(run.options, paths, state)
     if claimed:
         removal.name = claim_file.held(paths).name
         removal.data = Path(claimed.data) if claimed.data else None
@@ -288,7 +291,7 @@ def _remove_data(removal: _Removal) -> None:
     else:
         if removal.database and not final_snapshot.is_lost(removal.database):
             removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
-        others = data_directory.files_of_others(real, node_state.read(removal.paths))
+        others = data_directory.files_of_others(real, removal.state)
         kept = data_directory.remove(real, removal.paths.made_parent, others)
         removal.data_stay = bool(kept)
         removal.keep(f"Its data in {real} was deleted. {kept}".rstrip())
