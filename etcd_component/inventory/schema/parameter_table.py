@@ -216,7 +216,8 @@ _RELEASE: Final = (
         "etcd_archive_sha256",
         types.SHA256,
         "Checksum of the archive. Every archive is verified.",
-        unset="the project's table, if it has the release; else see `etcd-cluster checksums`",
+        unset="the project's table, if it has the release;"
+        " see `etcd-cluster help versions/checksums`",
         example={"amd64": "0123456789abcdef" * 4},
     ),
 )

@@ -369,7 +369,7 @@ class EtcdClusterArgs:
     """Archive on this machine with install="upload". {version} and {arch} are replaced."""
     archive_sha256: str | Mapping[str, Any] | None = None
     """Checksum of the archive. Every archive is verified. Default: the project's table, if it has
-    the release; else see etcd-cluster checksums."""
+    the release; see etcd-cluster help versions/checksums."""
     proxy: Input[str] | None = None
     """HTTP proxy through which nodes download the archive and reach S3. Default: direct
     connections."""
