@@ -22,7 +22,7 @@ systemctl restart etcd_fence
 systemctl start etcd_backup.service etcd_defrag.service etcd_exporter.service
 etcd-node backup
 etcdctl version
-bash -c 'exec 3<>/dev/tcp/{address}/9379; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3'
+bash -c 'exec 3<>/dev/tcp/{address}/9379; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; head <&3'
 """
 _LEFT = """systemctl list-units --plain --no-legend 'etcd*.timer' 'etcd*.socket'
 ls /etc/etcd/server.key /etc/etcd/etcd/backup.json 2>/dev/null || :"""
@@ -31,7 +31,7 @@ ls /etc/etcd/server.key /etc/etcd/etcd/backup.json 2>/dev/null || :"""
 def test_services_outlive_their_python(nodes, project):
     def assert_all_work():
         assert "200 OK" in shell(nodes, FIRST, _USE_ALL.format(address=nodes.address(0)))
-        eventually("the status is clean", lambda: not read_status(stack).findings)
+        eventually("the status is clean", lambda: stack.status().status == 0)
 
     stack = project.stack(inventory(nodes, 1, **SERVICES))
     stack.environment |= REAL_EXPORT
@@ -42,7 +42,7 @@ def test_services_outlive_their_python(nodes, project):
     shell(nodes, FIRST, "rm /usr/local/bin/python3; systemctl restart etcd_fence")
     report = read_status(stack)
     assert ("etcd-1", "python-lost") in report.findings
-    assert [step["line"] for step in report.cluster["fix"]] == [f"pulumi up --stack {stack.name}"]
+    assert [step["line"] for step in report.cluster["fix"]] == ["pulumi up"]
     stack.up()
 
     shell(nodes, FIRST, "rm /usr/bin/python3")
@@ -79,7 +79,8 @@ def test_services_end_with_their_declaration(nodes, project):
     assert shell(nodes, FIRST + 2, _LEFT) == ""
 
     # Earlier releases have left such timers.
-    shell(nodes, FIRST, "tar -xPf /root/timer.tar; systemctl enable --now etcd_backup.timer")
+    shell(nodes, FIRST, "tar -xPf /root/timer.tar; rm /root/timer.tar")
+    shell(nodes, FIRST, "systemctl enable --now etcd_backup.timer")
     report = read_status(stack)
     assert [name for name, key in report.findings if key == "unmanaged-service"] == ["etcd-1"]
     apply_edits(stack, report)
