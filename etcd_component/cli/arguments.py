@@ -295,7 +295,9 @@ def parse(words: list[str]) -> dict[str, Any]:
     if "directory" in found and found.stack is None and str(found.directory) in rest:
         # `monitoring prod` must not write the keys of the selected stack into ./prod.
         first = getattr(found, "name", str(found.directory))
-        if _is_stack(first):
+        # A path cannot be the name of a client, so the word before it is that name.
+        is_complete = "name" in found and "/" in str(found.directory)
+        if not is_complete and _is_stack(first):
             fix = f"If {found.directory} is the directory, write ./{found.directory}"
             parser.error(f"{first} is a stack, so DIR is missing. {fix}")
     return vars(found) | passed_on

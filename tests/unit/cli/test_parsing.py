@@ -69,3 +69,9 @@ def test_the_stack_is_optional_wherever_a_flag_stands(command, stack, name):
         assert [found["stack"]] == (stack or [None])
         assert [found.get("name")] == (name or [None])
         assert (found["directory"], found["at"]) == (Path("prod"), "/etc")
+
+
+@pytest.mark.parametrize("directory", ["out/files", "/etc/patroni", "../files"])
+def test_a_client_may_have_the_name_of_a_stack(directory):
+    found = parse(["client", "prod", directory])
+    assert (found["stack"], found["name"], found["directory"]) == (None, "prod", Path(directory))
