@@ -1,5 +1,6 @@
 """Whether a project's Python environment still works. It breaks when its Python is replaced."""
 
+import re
 import shlex
 import subprocess
 import sys
@@ -32,6 +33,12 @@ def is_broken(folder: Path) -> bool:
     return (folder / "pyvenv.cfg").exists() and not has(folder, "pulumi")
 
 
+def interpreters(folder: Path) -> list[Path]:
+    """Return the links to the environment's Python, which the module venv would not replace."""
+    links = sorted(folder.glob("bin/python*"))
+    return [each for each in links if re.fullmatch(r"python[\d.]*", each.name)]
+
+
 def require_working(stack: str) -> None:
     """Raise ReportedError if Pulumi would end in a traceback before the program begins."""
     match project.file(), project.settings().get("runtime"):
@@ -45,8 +52,10 @@ def require_working(stack: str) -> None:
 
 
 def _repair(root: Path, name: str, stack: str) -> str:
-    if init_project.is_written(root):
+    if init_project.is_written(root) and Path(name) == Path("venv"):
         return shlex.join(["etcd-cluster", "init", str(root), "--stack", stack])
-    create = [BASE_PYTHON, "-m", "venv", "--clear", str(root / name)]
+    # `venv --clear` would empty the folder, which may be the project's own or a shared one.
+    unlink = ["rm", "-f", *map(str, interpreters(root / name))]
+    create = [BASE_PYTHON, "-m", "venv", str(root / name)]
     install = [str(root / name / "bin/pip"), "install", "-r", str(root / "requirements.txt")]
-    return f"{shlex.join(create)} && {shlex.join(install)}"
+    return " && ".join(map(shlex.join, (unlink, create, install)))

@@ -61,3 +61,26 @@ def test_the_manual_steps_do_not_depend_on_the_python_on_path(capsys):
     first = f"{line.partition('&&')[0]} --without-pip"
     subprocess.run(["/bin/sh", "-c", first], env={"PATH": "/missing"}, check=True)
     assert virtualenv.has(Path("venv"))
+
+
+@pytest.mark.parametrize("name", [".", "shared env"])
+def test_the_advised_commands_keep_the_other_files_in_the_environment(name, capsys):
+    Path("Pulumi.yaml").write_text(f"runtime: {{name: python, options: {{virtualenv: {name}}}}}")
+    venv.create(name, symlinks=True)
+    Path(name, "bin/python").unlink()
+    Path(name, "bin/python").symlink_to("gone")
+    Path(name, "notes").touch()
+    assert run("preview", "prod")[0] == 1
+    before_pip = capsys.readouterr().err.split("`")[1].rpartition("&&")[0]
+    subprocess.run(["/bin/sh", "-c", f"{before_pip} --without-pip"], check=True)
+    assert virtualenv.has(Path(name))
+    assert Path(name, "notes").exists()
+
+
+def test_init_is_not_advised_for_an_environment_that_it_would_not_repair(capsys):
+    assert run("init")[0] == 0
+    file = Path("Pulumi.yaml")
+    file.write_text(file.read_text().replace("virtualenv: venv", "virtualenv: venv312"))
+    venv.create("venv312", symlinks=True)
+    assert run("preview", "prod")[0] == 1
+    assert "venv312/bin/pip install -r" in capsys.readouterr().err

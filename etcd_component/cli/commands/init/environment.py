@@ -1,6 +1,5 @@
 """The project's Python environment, in which Pulumi runs the program."""
 
-import re
 import shlex
 import shutil
 import subprocess
@@ -38,10 +37,8 @@ def install() -> None:
 
 def _create(*, uses_uv: bool) -> None:
     """Give `venv` the Python of this command. No package is deleted."""
-    # The module venv would keep the links to the former Python.
-    for link in FOLDER.glob("bin/python*"):
-        if re.fullmatch(r"python[\d.]*", link.name):
-            link.unlink()
+    for link in virtualenv.interpreters(FOLDER):
+        link.unlink()
     if uses_uv:
         _run("uv", "venv", "--allow-existing", "--python", virtualenv.BASE_PYTHON, "venv")
     else:
