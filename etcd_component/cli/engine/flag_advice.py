@@ -10,13 +10,13 @@ _OURS: Final = {
     ),
     "or pass --target-dependents to proceed": "or add --target-dependents after the --",
     "You must run with the `--run-program` flag to use delete hooks during destroy": (
-        "The stack has delete hooks, so destroy it with `pulumi destroy --run-program`"
+        "The stack has delete hooks, so run `pulumi destroy --run-program --stack {stack}`"
     ),
 }
 
 
-def reworded(error: str) -> str:
+def reworded(error: str, stack: str) -> str:
     """Return an error of Pulumi with advice that works for a user of `etcd-cluster`."""
     for theirs, ours in _OURS.items():
-        error = error.replace(theirs, ours)
+        error = error.replace(theirs, ours.format(stack=stack))
     return error

@@ -68,7 +68,7 @@ class Report:
         else:
             self._has_complained |= line.startswith("error: ")
             advice = backend.missing_access(line)
-            terminal.say(f"error: {advice}" if advice else flag_advice.reworded(line))
+            terminal.say(f"error: {advice}" if advice else flag_advice.reworded(line, self._stack))
 
     def read_event(self, line: str) -> None:
         """Take a line of Pulumi's standard output."""
@@ -232,7 +232,8 @@ class Report:
             yield f"Removed from the stack: {join_words(self._removed)}."
         yield from self._messages.closing(has_succeeded=not status)
         causes = [error for error in self._errors if not _CONSEQUENCE.fullmatch(error)]
-        yield from map(flag_advice.reworded, dict.fromkeys(causes or self._errors))
+        for error in dict.fromkeys(causes or self._errors):
+            yield flag_advice.reworded(error, self._stack)
         yield from lost_connections.explained(self._step_errors, self._stack)
         if status and not (self._errors or self._has_complained):
             yield f"error: pulumi has ended with status {status}"

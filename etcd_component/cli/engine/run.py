@@ -55,7 +55,8 @@ def pulumi(command: str, stack: str, *options: str, question: str = "", **flags:
     if command == "preview" or _is_interactive() or {"--yes", "-y", "--skip-preview"} & {*words}:
         return process.in_terminal(words).status
     # Pulumi is likely to refuse this, and to advise its own flags.
-    return process.in_terminal(words, lambda line: terminal.say(flag_advice.reworded(line))).status
+    ended = process.in_terminal(words, lambda line: terminal.say(flag_advice.reworded(line, stack)))
+    return ended.status
 
 
 def _is_interactive() -> bool:

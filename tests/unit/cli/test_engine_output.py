@@ -326,3 +326,12 @@ def test_pulumi_asks_for_a_passphrase_that_no_file_can_hold(engine, monkeypatch)
     monkeypatch.setattr("getpass.getpass", lambda _: "secret ")
     run.pulumi("up", "prod")
     assert engine.calls == ["plain up"]
+
+
+def test_an_advised_destroy_names_the_stack_because_another_may_be_selected(capsys):
+    error = "You must run with the `--run-program` flag to use delete hooks during destroy"
+    report = Report(progress.Progress(""), set(), is_preview=True, stack="acme/test")
+    report.read_event(json.dumps(said(error, "error")))
+    report.conclude(1, with_diff=False)
+    shown = " ".join(capsys.readouterr().out.split())
+    assert "`pulumi destroy --run-program --stack acme/test`" in shown
