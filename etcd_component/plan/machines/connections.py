@@ -53,11 +53,12 @@ def _of_port(port: SilentPort) -> Problem:
         where = Text(
             "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
         )
+    fix = "Restart its sshd (the machine only if that fails), or correct its address or port "
     return Problem(
         "",
         f"{subject} accepts connections but shows no SSH banner within {port.seconds:.0f} seconds:"
-        " the machine hangs, or another program has that port",
-        by_hand(Action.DECIDE, "Restart the machine, or correct its address or port " + where),
+        " the machine or only its sshd hangs, or another program has that port",
+        by_hand(Action.DECIDE, fix + where),
         separator=". ",
     )
 
