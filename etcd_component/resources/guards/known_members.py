@@ -27,10 +27,12 @@ def wait_before(
     ask = run.current().waits.get(plan.cluster.name) if departures else None
     if ask is None:
         return pulumi.ResourceOptions()
-    unfinished = ordering.unfinished(earlier)
+    unfinished, failed = ordering.unfinished(earlier), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
-        if not await unfinished.future() and (wait := await asyncio.to_thread(ask, departures)):
+        # A new step that `--target` leaves out is unfinished too, but it stops no deletion.
+        has_stopped = await unfinished.future() and failed
+        if not has_stopped and (wait := await asyncio.to_thread(ask, departures)):
             await _sit_out(plan, wait)
         return []
 

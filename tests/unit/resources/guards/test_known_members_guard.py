@@ -7,6 +7,7 @@ from functools import partial
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import pulumi
 import pytest
 
 from etcd_component.observe import known_members as observed
@@ -25,7 +26,7 @@ MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
 def update(monkeypatch):
     """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
 
-    def run(model, *scopes):
+    def run(model, *scopes, failed=()):
         reading, recording, registered = Future(), Recording(), []
         reading.set_result(Reading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
@@ -36,7 +37,7 @@ def update(monkeypatch):
 
         before = grown(1)
         ask = partial(observed.wait_now, plan_of(before, model), reading)
-        current = SimpleNamespace(waits={"etcd": ask})
+        current = SimpleNamespace(waits={"etcd": ask}, failed=failed)
         monkeypatch.setattr(known_members, "run", SimpleNamespace(current=lambda: current))
         monkeypatch.setattr(known_members, "_sit_out", sit_out)
         monkeypatch.setattr(observed.nodes, "run_agent", agent)
@@ -58,6 +59,14 @@ def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held)
     registered, _ = update(model, scope())
     assert not done or done in registered
     assert held not in registered
+
+
+@pytest.mark.parametrize("failed", [[], ["etcd-2-rollout"]])
+def test_a_failed_step_spares_the_wait_and_an_untargeted_one_does_not(update, monkeypatch, failed):
+    ordering = SimpleNamespace(unfinished=lambda steps: pulumi.Output.from_input(steps[-1:]))
+    monkeypatch.setattr(known_members, "ordering", ordering)
+    registered, _ = update(of_members(2, 3), scope(), failed=failed)
+    assert (registered is None) == bool(failed)
 
 
 def test_without_patroni_no_node_is_asked(update):
