@@ -24,7 +24,8 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
         if going and others:
             is_urgent = _delays_cure(plan, change)
             # Patroni knows some adopted member, but the others may have joined just before.
-            is_unsure = plan.adoption and not founders.isdisjoint(going)
+            # After a restore, a member with a founder's name may be the successor of a lost one.
+            is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
             known = frozenset() if is_unsure else founders
             yield Departure(change, tuple(going), others, known, arriving, is_urgent)
 

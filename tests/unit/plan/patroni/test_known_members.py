@@ -81,6 +81,13 @@ def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
     assert not wait(EDITS["restart"])
 
 
+def test_the_survivor_of_a_restore_waits_for_new_members_with_the_names_of_founders():
+    planned = [*departures.planned(replace(plan_of(grown(3), WITHOUT_FIRST), restore_number=1))]
+    young, old = dict.fromkeys(ALL, YOUNG), dict.fromkeys(ALL, replace(YOUNG, age=330))
+    assert known_members.longest_wait(planned, MAIN.scopes, young).seconds == 300
+    assert not known_members.longest_wait(planned, MAIN.scopes, old)
+
+
 def test_a_learner_counts_only_once_it_is_promoted():
     old = replace(YOUNG, age=999)
     assert "waits" in announced(with_first(WITHOUT_FIRST, learner=True), second=old)
