@@ -33,13 +33,13 @@ INSTALL = (
 """This follows a command with `--at`. Patroni keeps those paths over a reload."""
 
 # Patroni merges the files of a directory in byte order, and the last value of a key wins.
+# A section in flow style, or an alias, may override any value unseen, so it yields no output.
 _AWK = (
     "find -L ${PATRONICTL_CONFIG_FILE:?} -maxdepth 1 -name '*.y*ml' | LC_ALL=C sort"
-    " | xargs awk '/^[a-z]/{s=$1}"
+    r""" | xargs awk '{gsub(/#.*|[\r"\47]/,""); sub(/ +:/,":")}"""
+    ' /^[a-z]/{s=$1} /etcd3: *[{*]/{v=s=""}'
 )
-SHOW_HOSTS = (
-    _AWK + ' $1~/:$/{h=s $1~/^etcd3:hosts?:/; if(h)v=""} h{sub(/#.*/,""); v=v $0} END{print v}\''
-)
+SHOW_HOSTS = _AWK + ' $1~/:$/{h=s $1~/^etcd3:hosts?:/; if(h)v=""} h&&s{v=v $0} END{print v}\''
 
 
 def show(key: str) -> str:

@@ -93,6 +93,32 @@ def test_a_check_passes_only_for_the_right_files(edit, values, tmp_path):
     assert not passes(advice, tmp_path / "missing")
 
 
+@pytest.mark.parametrize(
+    ("text", "is_readable"),
+    [
+        ("etcd3:\r\n  username: USER\r\n  cert: CRT\r\n  hosts: HOST\r\n", True),
+        ("\"etcd3\":\n  'username': USER\n  'cert': CRT\n  'hosts': HOST\n", True),
+        ("etcd3:\n  username : USER\n  cert : CRT\n  hosts: HOST\n  password : hush\n", True),
+        ("etcd3:\n  username: USER\n  cert: CRT\n  hosts:\n  #new:\n  - HOST\n", True),
+        ("etcd3: {username: USER, cert: CRT,\n  hosts: HOST, password: hush}\n", False),
+        ('{"etcd3":{"username":"USER","cert":"CRT","hosts":"HOST"}}\n', False),
+    ],
+)
+def test_the_last_file_counts_in_any_style_of_yaml(text, is_readable, values, tmp_path):
+    def directory(name, earlier, last):
+        path = install(tmp_path / name, "directory", earlier, earlier)
+        filled = re.sub("USER|CRT|HOST", lambda word: str(last[word[0].lower()]), text)
+        (path / "zz.yml").write_text(filled)
+        return path
+
+    right, wrong = values
+    spoilt, mended = directory("a", right, wrong), directory("b", wrong, right)
+    for edit in ("hosts", "login", "issuer"):
+        advice = said(planned(*EDITS[edit]))
+        assert not passes(advice, spoilt), edit
+        assert passes(advice, mended) == is_readable, edit
+
+
 def test_the_manuals_link_wins_in_a_directory(values, tmp_path):
     advice, (right, wrong) = said(planned(*EDITS["login"])), values
     directory = install(tmp_path, "directory", wrong, right)
@@ -102,7 +128,7 @@ def test_the_manuals_link_wins_in_a_directory(values, tmp_path):
 
 
 def test_the_manual_checks_a_login_as_the_messages_do():
-    lines = (ROOT / "docs/clients/access.md").read_text().splitlines()
+    lines = (ROOT / "docs/clients/access.md").read_text().replace("|\n  ", "| ").splitlines()
     assert database_servers.FIND_CONFIGURATION in lines
     assert database_servers.show("username") in lines
     assert f"{database_servers.TRY_LOGIN} && systemctl reload patroni" in lines
