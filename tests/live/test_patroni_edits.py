@@ -154,7 +154,9 @@ def test_edits_of_listeners_and_limits(operator, pair):
         config = operator.stack.config
         config["inventory"]["etcd"]["hosts"].popitem()
         operator.stack.write(config)
-        operator.up()
+        # Patroni has restarted with the new ports. The update cannot see that, and would wait.
+        operator.up(etcd_accept_demotion=["main"])
+        operator.stack.edit(etcd_accept_demotion=[])
         operator.follow(operator.warned("a restart takes longer", etcd_snapshot_count=20000))
         assert UNTOUCHED in operator.output
 
