@@ -143,7 +143,7 @@ def test_the_error_for_an_added_node_leads_to_init(nodes, user):
     init = f"etcd-cluster init my-etcd --stack test --node {nodes.address(0)} --ssh-user admin"
     user.types(init, STATE, *NEW, ("Save it", ""), (TRUST, "y"))
     file = user.home / "my-etcd/stacks/Pulumi.test.yaml"
-    added = rf"\1{nodes.address(1)}: {{ etcd_seq: 2 }}\n\g<0>"
+    added = rf"\g<1>{nodes.address(1)}: {{ etcd_seq: 2 }}\n\g<0>"
     file.write_text(re.sub(rf"(?m)^( +){nodes.address(0)}:", added, file.read_text()))
 
     screen = user.types("cd my-etcd; ! pulumi preview", UP[0])

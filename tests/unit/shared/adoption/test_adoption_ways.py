@@ -56,7 +56,7 @@ def test_every_way_is_followed_on_nodes():
 
 @pytest.mark.parametrize("way", WAYS)
 def test_a_way_has_steps_of_its_own_even_if_it_names_the_move(way):
-    remedy = way(*[17] * way.__code__.co_argcount)
+    remedy = way(*("17" if name == "url" else 17 for name in inspect.signature(way).parameters))
     assert remedy.steps
     assert MOVE.steps[0] not in remedy.steps
     assert re.fullmatch(pattern_of(way), remedy)
