@@ -66,7 +66,10 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
     stack = project.running(inventory(nodes, 1))
     with live_scopes(connect(stack).access(), 1):
         declare(stack, nodes, 2, 3)
-        assert "the removal of etcd-1 waits 330 s" in words(stack.preview())
+        assert "none of the endpoints stays" in words(stack.up(check=False))
+        declare(stack, nodes, 1, 2, 3)
+        stack.up()
+        declare(stack, nodes, 2, 3)
         interrupt_the_wait(stack, "the removal of etcd-1")
         assert "the removal of etcd-1 waits" in words(stack.preview())
         before = processes(nodes, 3)

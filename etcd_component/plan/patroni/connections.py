@@ -6,7 +6,6 @@ from etcd_component.advice import clients as table
 from etcd_component.advice import database_servers
 from etcd_component.model import Authority
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
-from etcd_component.plan.patroni import departures
 from etcd_component.plan.patroni.risk import (
     COPY_FIRST,
     Certain,
@@ -65,16 +64,7 @@ def _of_endpoints(
     clients = clients_of_kind(plan, table.PATRONI)
     by_hand = f"set `hosts` to {','.join(cluster.endpoints)} on each database server"
     install = commands.install(clients) if clients else by_hand
-    if (replaces_installed or replaces_published) and departures.only_replaces(plan):
-        # The update waits until a running Patroni has learnt of the new members.
-        yield Possible(
-            "it cannot reach the new members, has `use_proxies`, or restarts with its former hosts",
-            "Open the new members' client port to each database server first. With `use_proxies`,"
-            " pause Patroni, and restart it with its new files. In any case, after the update,"
-            f" {install}",
-            afterwards=f"before its next restart, {install}",
-        )
-    elif replaces_installed and reverts:
+    if replaces_installed and reverts:
         yield Possible("it has only the endpoints of the half-done update", _check_hosts(plan))
     elif replaces_installed or replaces_published:
         wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}

@@ -44,11 +44,6 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
     yield from departure(Change.REMOVAL, leaving, after)
 
 
-def only_replaces(plan: ClusterPlan) -> bool:
-    """Tell whether the former voters serve at their endpoints until all new ones have joined."""
-    return not _readdressed(plan) and any(each.change is Change.REMOVAL for each in plan.departures)
-
-
 def _leaving(plan: ClusterPlan) -> dict[str, Node | None]:
     voters = (each for each in plan.leaving if not plan.previous.of(each.name).is_learner)
     return {each.name: each.node for each in voters}

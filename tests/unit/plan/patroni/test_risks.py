@@ -78,7 +78,7 @@ EDITS = {
     "upgrade, old Patroni": (CERTAIN, used(version="3.6.8"), used(), OLD),
     "port": (CERTAIN, used(), with_all(used(), client_port=2389), scope(is_failsafe=True)),
     "address": (CERTAIN, used(1), with_all(used(1), node=node("10.20.0.10"))),
-    "all machines": (POSSIBLE, used(1), replace(used(2), instances=used(2).instances[1:])),
+    "all machines": (CERTAIN, used(1), replace(used(2), instances=used(2).instances[1:])),
     "one of two passwords": (POSSIBLE, *beside(SECOND)),
     "one of two clients": (POSSIBLE, used(clients=(PG, SECOND)), client(name="pg2")),
     "root beside a client": (POSSIBLE, used(), used(**NEW_ROOT)),
