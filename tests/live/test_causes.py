@@ -36,6 +36,7 @@ def change_unit(nodes, number, text):
     shell(nodes, number, script, stdin=text)
 
 
+@pytest.mark.slow
 def test_slow_flushes_are_named_for_as_long_as_they_last(nodes, stack):
     with slow_disk(nodes, ONE, 1.5), slow_disk(nodes, TWO, 1.5):
         found, fix = look(stack)

@@ -102,6 +102,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
 
 
 @pytest.mark.feature("certificates")
+@pytest.mark.slow
 def test_up_renews_certificates_near_expiry_without_restart(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:

@@ -43,6 +43,7 @@ def create_by_upload(nodes: Lab, stack: Stack) -> None:
     shell(nodes, FIRST, f"rm /srv/victim /var/tmp/{name} /tmp/{name}")
 
 
+@pytest.mark.slow
 def test_install_by_upload_works_through_sudo(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -54,6 +55,7 @@ def test_install_by_upload_works_through_sudo(
     assert process(nodes, FIRST) == before
 
 
+@pytest.mark.slow
 def test_preinstalled_etcd_is_used_and_never_removed(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -74,6 +76,7 @@ def test_preinstalled_etcd_is_used_and_never_removed(
     assert shell(nodes, FIRST, "/usr/local/bin/etcdctl version").startswith("etcdctl version")
 
 
+@pytest.mark.slow
 def test_archive_with_a_wrong_checksum_is_not_installed(nodes: Lab, project: Project) -> None:
     sums = {"amd64": "0" * 64, "arm64": "0" * 64}
     stack = project.stack(inventory(nodes, 1, etcd_archive_sha256=sums))

@@ -81,6 +81,7 @@ def test_killed_engine_leaves_no_process_and_the_next_up_completes(
     connect(stack).assert_one_healthy_cluster("etcd-1")
 
 
+@pytest.mark.slow
 def test_next_up_finishes_a_killed_rollout(three: Stack, lab: Lab, connect: Connect) -> None:
     cluster_id = connect(three).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
     three.edit(etcd_snapshot_count=20000)

@@ -75,6 +75,7 @@ def logins_from(lab: Lab, number: int) -> set[str]:
     return set(re.findall(r"Accepted publickey for \S+ from (\S+) ", log))
 
 
+@pytest.mark.slow
 def test_ssh_key_can_be_a_secret_of_the_stack_and_known_hosts_can_be_hashed(
     nodes: Lab, project: Project, connect: Connect, keyless: Path, tmp_path: Path
 ) -> None:
@@ -102,6 +103,7 @@ def test_key_of_an_ssh_agent_is_not_in_the_state(
     assert key_body(nodes) not in state
 
 
+@pytest.mark.slow
 def test_nodes_are_reached_through_a_bastion(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.feature("ssh")
 BASHRC = "/home/admin/.bashrc"
 
 
+@pytest.mark.slow
 def test_closed_ports_and_a_printing_login_stop_nothing_but_an_upload(three, lab):
     with ExitStack() as faults:
         for position, how in enumerate((DROP, PROHIBIT, REJECT)):

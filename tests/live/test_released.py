@@ -116,6 +116,7 @@ def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
     assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == []
 
 
+@pytest.mark.slow
 def test_first_update_after_release_0_2_deletes_with_its_command_lines(nodes, project, connect):
     stack = project.stack(inventory(nodes, 2, **SETTINGS))
     with_release(stack, "0.2").up()

@@ -10,6 +10,7 @@ from tests.live.status import read_status
 pytestmark = pytest.mark.feature("lab")
 
 
+@pytest.mark.slow
 def test_saved_cluster_has_no_drift_and_nothing_of_an_earlier_test(nodes, project, connect):
     connect(project.running(inventory(nodes, 3)))("put", "earlier", "1")
     clean_nodes(nodes)

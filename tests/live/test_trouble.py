@@ -51,6 +51,7 @@ def test_first_up_names_a_dead_node_and_the_next_up_completes(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_cluster_recovers_by_itself_from_a_reboot_and_a_power_failure_of_all_nodes(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:

@@ -50,6 +50,7 @@ def stack(nodes, project):
     file.write_text(text)
 
 
+@pytest.mark.slow
 def test_unknown_inputs_stay_open_in_a_plan_and_change_nothing(stack, nodes):
     host_key = shell(nodes, FIRST, "cat /etc/ssh/ssh_host_ed25519_key.pub")
     stack.environment |= {"IP": nodes.address(0), "PUB": host_key, "EDITION": "1"}

@@ -29,6 +29,7 @@ def test_failed_bootstrap_can_be_retried_with_other_founders(cluster: Cluster) -
     assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
 
 
+@pytest.mark.slow
 def test_failed_bootstrap_can_be_retried_with_other_directory_ports_and_ca(
     cluster: Cluster,
 ) -> None:

@@ -95,6 +95,7 @@ def test_a_unit_that_an_earlier_release_has_hidden_comes_back(single, command):
     assert state(single) == before
 
 
+@pytest.mark.slow
 def test_a_hidden_unit_that_a_boot_has_not_started_comes_back(single):
     single.claim(1)
     single.shell(1, TAKEN["a package that starts at boot"])

@@ -228,6 +228,7 @@ def test_new_rules_need_no_restart_and_invalid_rules_are_refused(
     assert machine.shell(f"ls -d {DATA} 2>/dev/null; :") in ("", DATA)
 
 
+@pytest.mark.slow
 def test_crash_loop_of_the_monitor_is_reported_with_its_reason(machine: Machine) -> None:
     machine.claim()
     machine.run_ok("software")

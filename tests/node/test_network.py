@@ -134,6 +134,7 @@ def test_failed_bootstrap_names_the_mtu(cluster, nodes):
         assert "drops packets above 1400" in two.join(2, founders=two.seqs, check=False).stderr
 
 
+@pytest.mark.slow
 def test_silent_name_server_is_named_and_no_probe_hangs(cluster, nodes):
     three = cluster(3, addresses=lambda seq: f"m{seq}.lab.test")
     hosts = "".join(f"{three.lab_address(seq)} {three.address(seq)}\n" for seq in three.seqs)

@@ -48,6 +48,7 @@ def test_only_member_keeps_running_until_the_advice_is_followed(cluster):
     assert one.get(1, "key") == "only in the process"
 
 
+@pytest.mark.slow
 def test_all_three_lose_files_and_rejoin_in_turn(cluster):
     three = cluster(3).bootstrap(access=True)
     three.change(snapshot_count=9997)

@@ -210,6 +210,7 @@ def test_ca_rotation_refuses_steps_that_would_disconnect_a_member(three: Members
     assert not set(three.pids()) & set(pids)
 
 
+@pytest.mark.slow
 def test_ca_that_expires_between_its_renewal_and_the_rollout_blocks_no_restart(cluster):
     three = cluster(3).bootstrap(access=True)
     three.put(1, "kept", "yes")

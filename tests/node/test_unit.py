@@ -113,6 +113,7 @@ rm foreign.service */foreign.service etcd.service.d/short.conf
 systemctl daemon-reload"""
 
 
+@pytest.mark.slow
 def test_the_boot_ends_without_a_quorum_and_etcd_goes_on_waiting(cluster: Cluster) -> None:
     members = cluster(3).bootstrap()
     # A node of an earlier release gets the drop-in with the new agent, and is not restarted.

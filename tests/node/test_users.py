@@ -349,6 +349,7 @@ def test_killed_run_is_completed_by_the_next_run(members: Members) -> None:
     assert roles_of(members, "app") == ["many"]
 
 
+@pytest.mark.slow
 def test_declare_succeeds_during_elections_and_concurrent_changes(members: Members) -> None:
     done = threading.Event()
     moves: list[float] = []
@@ -385,6 +386,7 @@ def test_declare_succeeds_while_the_local_etcd_restarts(members: Members) -> Non
 
 
 @pytest.mark.parametrize("version", VERSIONS[1:])
+@pytest.mark.slow
 def test_declare_works_with_other_releases_and_signed_tokens(
     cluster: Cluster, version: str
 ) -> None:
