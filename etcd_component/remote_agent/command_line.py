@@ -11,7 +11,7 @@ from importlib import resources
 
 from etcd_component.advice.text import Text
 from etcd_component.remote_agent import agent_file
-from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS
+from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
 _SUCCESS = re.compile(r"\S.* \[etcd-(node|monitor) [a-z-]+ done\]")
@@ -21,7 +21,7 @@ DIRECTORY = ".etcd-node"
 
 _CHOOSE_PYTHON = (
     f'for minor in "" {MINORS} ""; do python=python3$minor;'
-    ' "$python" -ISc "import sys;sys.exit(sys.version_info<(3,9))" 2>/dev/null && break; done'
+    f' "$python" -ISc "{TRIAL}" 2>/dev/null && break; done'
 )
 """Shell code that sets `$python`."""
 

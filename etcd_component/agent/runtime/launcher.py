@@ -13,13 +13,10 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import process
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS
+from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-# A Python that was built by hand may still start after its OpenSSL is gone.
-_TRIAL = "import sys,_ssl;sys.exit(sys.version_info<(3,9))"
 
 # Without the dash, every release would take the monitor's program for that of release 0.1.
 _SCRIPT = """\
@@ -44,7 +41,7 @@ exit 127
 def script(preferred: str) -> bytes:
     """Return the script. It tries `preferred` first, because the byte code is for that Python."""
     return _SCRIPT.format(
-        trial=_TRIAL,
+        trial=TRIAL,
         preferred=shlex.quote(preferred),
         minors=MINORS,
         directories=shlex.join(paths.SEARCH_PATH.split(":")),
@@ -56,4 +53,4 @@ def lost_python(program: Path) -> str:
     """Return the one Python that a program of release 0.2 to 0.6 uses, if it no longer works."""
     named = re.match(rb"#!(/\S+) -ISXutf8\n", files.read_bytes(program))
     python = named[1].decode(errors="replace") if named else ""
-    return python if python and process.run(python, "-ISc", _TRIAL).status else ""
+    return python if python and process.run(python, "-ISc", TRIAL).status else ""

@@ -3,6 +3,9 @@
 MINORS = ".15 .14 .13 .12 .11 .10 .9"
 """These suffixes are tried after `python3`, which stays 3.6 on RHEL 8 beside a newer one."""
 
+TRIAL = "import sys,_ssl;sys.exit(sys.version_info<(3,9))"
+"""A program that fails in an unusable Python. One built by hand may outlive its OpenSSL."""
+
 INSTALL_PYTHON = (
     "install the package python3 (on RHEL, Rocky and Alma 8 python3.12, on SUSE 15 python311)"
 )

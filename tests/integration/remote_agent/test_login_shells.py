@@ -141,6 +141,15 @@ def test_every_login_shell_runs_the_agent_from_standard_input(shell: str) -> Non
     assert b"usage: etcd-node COMMAND" in done.stdout
 
 
+def test_a_python_that_has_lost_its_openssl_is_passed_over(tmp_path):
+    without_ssl = "import sys; sys.modules['_ssl'] = None"
+    (tmp_path / "python3").write_text(f'#!/bin/sh\nexec {sys.executable} -c "{without_ssl}; $2"\n')
+    (tmp_path / "python3").chmod(0o755)
+    (tmp_path / "python3.11").symlink_to(Path(sys.executable).resolve())
+    script = f"PATH={tmp_path}; {command_line._CHOOSE_PYTHON}; echo $python"
+    assert subprocess.check_output(["sh", "-c", script], text=True) == "python3.11\n"
+
+
 def test_an_old_python_says_what_to_install() -> None:
     loader = shlex.split(command_line.loaded([])[0])[-1]
     command = [sys.executable, "-c", f"import sys;sys.version_info=(3,6,8);{loader}"]
