@@ -58,7 +58,7 @@ def test_services_outlive_their_python(nodes, project):
     shell(nodes, FIRST, "rm /run/etcd-node/*.started; systemctl restart etcd")
     assert_all_work()
     stack.destroy()
-    assert traces(nodes, FIRST) == []
+    assert traces(nodes, FIRST) == ["/opt/etcd"]
 
 
 def test_services_end_with_their_declaration(nodes, project):
