@@ -26,9 +26,7 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
     if sdk.is_mocked():
         # Outside a program there is no monitor at all, and the result may be for a real update.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
-    # Outside Pulumi Cloud, every stack belongs to "organization".
-    stack = f"{pulumi.get_organization()}/{pulumi.get_stack()}".removeprefix("organization/")
-    return inventory.load(get, environ, previous=run.current().previous, stack=stack)
+    return inventory.load(get, environ, previous=run.current().previous, stack=run.stack_name())
 
 
 def run_stack() -> None:
