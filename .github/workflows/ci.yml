@@ -30,9 +30,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, make test-slow]
-    # The slow tests take about two hours on two cores. GitHub ends any job after six.
-    timeout-minutes: 300
+        command: [.ci/run, make test-whole, make test-slow]
+    # The slow tests take several hours on two cores. GitHub ends any job after six.
+    timeout-minutes: 350
     container: &debian
       image: debian:bookworm
       # The lab's nodes run systemd in namespaces, which needs privileges. Without an init, killed daemons stay as zombies.

@@ -15,20 +15,14 @@ from tests.live.releases import pinned
 
 __all__ = ["network"]
 
-pytestmark = pytest.mark.feature("addresses")
+pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 
 
 def iptables(lab: Lab, node: int, *rule: str) -> None:
     run(["ip", "netns", "exec", lab.naming.namespace(node), "iptables", "-w", "-t", "nat", *rule])
 
 
-@pytest.mark.parametrize(
-    "version",
-    [
-        pytest.param(VERSIONS[0], marks=pytest.mark.core),
-        pytest.param(PINNED, marks=pytest.mark.slow),
-    ],
-)
+@pytest.mark.parametrize("version", [VERSIONS[0], PINNED])
 def test_members_follow_their_machines_to_new_addresses(network, project, connect, version):
     stack = project.stack(inventory(network, 3, etcd_backup=True, **pinned(network, version)))
     stack.up()
@@ -93,7 +87,6 @@ def move_a_disk(stack: Stack, network: Lab) -> None:
     assert shell(network, 12, "ls /data/etcd") == "member"
 
 
-@pytest.mark.slow
 def test_members_behind_nat_and_on_a_secondary_address(network, project, connect: Connect):
     public, private, primary = (address(network, number) for number in (NAT, 10, 11))
     # The node itself cannot reach its public address.

@@ -44,7 +44,7 @@ def s3(lab: Lab, tmp_path: Path) -> Iterator[S3Server]:
     server.kill()
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_offsite_backups_are_encrypted_verified_and_restorable(
     nodes: Lab, project: Project, connect: Connect, s3: S3Server, tmp_path: Path
 ) -> None:
@@ -96,6 +96,7 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
 
+@pytest.mark.core
 def test_backup_by_command_is_kept_on_a_second_voter(nodes, backed_up):
     def holders():
         printed = backed_up.action("backup")

@@ -56,7 +56,7 @@ def up_while_writing(stack: Stack, client: EtcdctlClient) -> Outcome:
     return outcome
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_raising_cert_generation_replaces_keys_without_restart(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:

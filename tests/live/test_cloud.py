@@ -83,6 +83,7 @@ def no_direct_way(lab: Lab, count: int, *urls: str) -> Iterator[None]:
 
 
 @pytest.mark.core
+@pytest.mark.feature("clouds", "disaster-recovery")
 def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud, tmp_path: Path
 ) -> None:

@@ -18,7 +18,7 @@ from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = pytest.mark.feature("users")
+pytestmark = [pytest.mark.feature("users"), pytest.mark.slow]
 
 PASSWORD = "pässwörd \"of\" a 'person' $(id) \\ 密码 🔑"
 OTHER = "an0ther pässwörd {of} `it` %s"
@@ -73,7 +73,6 @@ def changes(preview: Outcome) -> set[tuple[str, str]]:
     return {(name, operation) for operation, name in operations}
 
 
-@pytest.mark.core
 def test_users_roles_and_clients_match_the_inventory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -20,7 +20,7 @@ from tests.live.status import read_status
 from tests.node.defragmentation import JOURNAL, absences_in
 from tests.node.members import eventually, in_parallel
 
-pytestmark = pytest.mark.feature("defrag")
+pytestmark = [pytest.mark.feature("defrag"), pytest.mark.slow]
 
 
 def is_disarmed(client: EtcdctlClient) -> bool:
@@ -29,7 +29,6 @@ def is_disarmed(client: EtcdctlClient) -> bool:
     return listed.returncode == 0 and not listed.stdout.strip()
 
 
-@pytest.mark.core
 def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -69,7 +68,6 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     assert {shell(nodes, node, f"find {places} -name '*defrag*'") for node in NODES} == {""}
 
 
-@pytest.mark.slow
 def test_five_voters_are_cured_while_the_first_machine_is_off(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -110,7 +108,6 @@ def test_five_voters_are_cured_while_the_first_machine_is_off(
     assert stack.status().status == 0
 
 
-@pytest.mark.slow
 def test_commands_beside_updates_never_pause_two_members(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     begun, sweeps = time.time(), 2

@@ -11,10 +11,9 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("destroy")
+pytestmark = [pytest.mark.feature("destroy"), pytest.mark.slow]
 
 
-@pytest.mark.core
 def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -52,7 +51,6 @@ def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_afte
         assert [trace for trace in traces(nodes, number) if trace != "/opt/etcd"] == []
 
 
-@pytest.mark.slow
 def test_data_kept_by_destroy_are_not_overwritten_by_a_new_cluster(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

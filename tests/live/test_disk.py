@@ -19,7 +19,7 @@ from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import read_status
 from tests.node.members import eventually
 
-pytestmark = pytest.mark.feature("disks")
+pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
 
 NUMBERS = range(FIRST, FIRST + 3)
 
@@ -50,7 +50,6 @@ def lower_retention(stack: Stack, advice: str) -> None:
     stack.up()
 
 
-@pytest.mark.core
 def test_backups_leave_room_for_etcd_and_a_full_disk_is_named(
     nodes: Lab, stack: Stack, connect: Connect
 ) -> None:

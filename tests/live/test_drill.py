@@ -12,10 +12,9 @@ from dev.lab import Lab
 from tests import documented
 from tests.live.readme import copy_checkout, follow
 
-pytestmark = pytest.mark.feature("disaster-recovery")
+pytestmark = [pytest.mark.feature("disaster-recovery"), pytest.mark.slow]
 
 
-@pytest.mark.core
 def test_disaster_recovery_drill_restores_the_data_of_a_lost_lab(lab: Lab, tmp_path: Path) -> None:
     name, subnet = f"{lab.naming.name[:7]}d", lab.naming.subnet.replace("10.10.", "10.11.")
     checkout = copy_checkout(tmp_path / "checkout")

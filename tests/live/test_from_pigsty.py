@@ -22,7 +22,7 @@ from tests import documented
 from tests.live.patroni_pair import pair, same_primary
 from tests.live.readme import Step, follow
 
-pytestmark = pytest.mark.feature("adoption")
+pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 
 __all__ = ["pair"]
 
@@ -32,7 +32,6 @@ SHIPPED = "3.7.1"
 """Pigsty's repository has this release."""
 
 
-@pytest.mark.core
 @pytest.mark.usefixtures("nodes")
 def test_pigstys_cluster_is_adopted_while_its_clients_and_playbooks_go_on(
     pair: Pair, lab: Lab, project: Project, tmp_path: Path
@@ -95,7 +94,6 @@ def test_pigstys_cluster_is_adopted_while_its_clients_and_playbooks_go_on(
     former.shell(4, "! test -L /usr/bin/etcdctl")
 
 
-@pytest.mark.slow
 @pytest.mark.feature("adoption", "lost-members")
 def test_pigstys_current_release_is_adopted_and_a_dead_machine_is_replaced(
     pair, lab, project, connect, tmp_path

@@ -89,6 +89,7 @@ def test_partial_runs_remove_no_user_and_no_other_member(nodes, backed_up, conne
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
 
 
+@pytest.mark.slow
 def test_no_member_restarts_after_a_failed_rollout(nodes, project):
     """The cluster stays healthy, so the nodes would agree: only Pulumi holds the others back."""
     stack = project.running(inventory(nodes, 3))

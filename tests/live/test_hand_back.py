@@ -9,12 +9,11 @@ from dev.lab import Lab
 from dev.nodes import foreign
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("hand-back")
+pytestmark = [pytest.mark.feature("hand-back"), pytest.mark.slow]
 
 NEW_PASSWORD = "chosen in pigsty.yml"
 
 
-@pytest.mark.core
 def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project) -> None:
     former = foreign.pigsty(nodes)
     former.add_user("pg-meta", "of the first database", "/pg/pg-meta/")

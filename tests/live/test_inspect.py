@@ -11,7 +11,7 @@ from tests.live.runs import words
 pytestmark = pytest.mark.feature("adoption")
 
 
-@pytest.mark.slow
+@pytest.mark.core
 def test_from_the_first_preview_to_an_adopted_cluster(nodes, project):
     former = foreign.pigsty(nodes, 1, options={"max-txn-ops": 256})
     former.add_user("pg-main", "its password", "/pg/main/")

@@ -17,7 +17,7 @@ from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("install")
+pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 
 VERSION = VERSIONS[0]
 ODD_PASSWORD = 'it\'s a "$(secret)" `\\` pässwörd #{}&;% !'
@@ -43,7 +43,6 @@ def create_by_upload(nodes: Lab, stack: Stack) -> None:
     shell(nodes, FIRST, f"rm /srv/victim /var/tmp/{name} /tmp/{name}")
 
 
-@pytest.mark.slow
 def test_install_by_upload_works_through_sudo(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -55,7 +54,6 @@ def test_install_by_upload_works_through_sudo(
     assert process(nodes, FIRST) == before
 
 
-@pytest.mark.slow
 def test_preinstalled_etcd_is_used_and_never_removed(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -76,7 +74,6 @@ def test_preinstalled_etcd_is_used_and_never_removed(
     assert shell(nodes, FIRST, "/usr/local/bin/etcdctl version").startswith("etcdctl version")
 
 
-@pytest.mark.slow
 def test_archive_with_a_wrong_checksum_is_not_installed(nodes: Lab, project: Project) -> None:
     sums = {"amd64": "0" * 64, "arm64": "0" * 64}
     stack = project.stack(inventory(nodes, 1, etcd_archive_sha256=sums))
@@ -99,7 +96,6 @@ def external_ca() -> tuple[str, str]:
     return pem_of(certificate), unlocked(key)
 
 
-@pytest.mark.core
 def test_upload_external_ca_and_root_password_with_special_characters_are_used(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

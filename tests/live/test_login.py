@@ -91,6 +91,7 @@ def test_ssh_key_can_be_a_secret_of_the_stack_and_known_hosts_can_be_hashed(
     assert key_body(nodes) not in stack.state_file.read_text()
 
 
+@pytest.mark.slow
 def test_key_of_an_ssh_agent_is_not_in_the_state(
     nodes: Lab, project: Project, connect: Connect, keyless: Path, agent: str
 ) -> None:
@@ -205,11 +206,13 @@ def test_up_is_rejected_when_a_host_key_differs_from_known_hosts(
     assert traces(nodes, FIRST) == []
 
 
+@pytest.mark.slow
 def test_disabled_host_key_checking_causes_a_warning(nodes: Lab, project: Project) -> None:
     stack = project.stack({"sshHostKeyChecking": "false"} | inventory(nodes, 1))
     assert "sshHostKeyChecking is false: a machine that takes over" in stack.preview().text
 
 
+@pytest.mark.slow
 def test_all_inventory_errors_are_reported_together_and_nothing_is_created(
     nodes: Lab, project: Project
 ) -> None:

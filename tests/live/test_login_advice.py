@@ -16,7 +16,7 @@ from tests.integration.conftest import agent  # noqa: F401 - a fixture
 from tests.live.conftest import inventory
 from tests.sshd import make_key
 
-pytestmark = pytest.mark.feature("ssh")
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 PASSWORD = "admin ALL=(ALL) ALL"
 
@@ -63,7 +63,6 @@ def test_the_fix_for_a_changed_host_key_leaves_nothing_to_do(three, lab, tmp_pat
         assert not preview.changed, preview.text
 
 
-@pytest.mark.slow
 def test_sudo_stops_only_an_update_that_needs_the_machine(three, lab):
     with sudo_rules(lab, FIRST + 2, PASSWORD):
         assert not three.preview().changed
@@ -98,7 +97,6 @@ def test_an_agent_with_more_keys_than_sshd_tries(lab, tmp_path, key):
     assert logins.problem(log_in()) == ""
 
 
-@pytest.mark.slow
 def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_path, key):
     login = {"sshUser": "admin", "sshPrivateKeyFile": key, "sshBastion": nodes.address(1)}
     stack = project.stack(login | own_known_hosts(nodes, tmp_path) | inventory(nodes, 1))

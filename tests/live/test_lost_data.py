@@ -15,7 +15,7 @@ from tests.live.data import WIPE
 from tests.live.hosts import names
 from tests.live.status import apply_edits, read_status
 
-pytestmark = pytest.mark.feature("lost-members", "destroy")
+pytestmark = [pytest.mark.feature("lost-members", "destroy"), pytest.mark.slow]
 
 CORRUPT = (
     "systemctl stop etcd; for page in $(seq 2 200); do printf '\\377\\376\\375\\374' |"
@@ -36,7 +36,6 @@ def destroy_as_make_does(stack: Stack) -> Outcome:
 
 
 @pytest.mark.feature("lost-members")
-@pytest.mark.core
 def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -86,7 +85,6 @@ def lose_disk(nodes: Lab, stack: Stack, connect: Connect) -> None:
     assert sorted(connect(stack).members()) == names(1, 2, 3)
 
 
-@pytest.mark.slow
 def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 2)
@@ -105,7 +103,6 @@ def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: 
     assert "command:remote:Command" not in exported.text
 
 
-@pytest.mark.slow
 def test_destroy_succeeds_on_a_wiped_node(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     shell(nodes, FIRST + 2, WIPE)

@@ -13,7 +13,7 @@ from tests.live.data import back_up, keys
 from tests.live.hosts import names
 from tests.live.runs import words
 
-pytestmark = pytest.mark.feature("lost-state")
+pytestmark = [pytest.mark.feature("lost-state"), pytest.mark.slow]
 
 APP = {"kind": "generic", "prefix": "/app/"}
 ETC = "/etc/etcd/etcd"
@@ -53,7 +53,6 @@ def rejoin_third(nodes, stack):
     stack.up()
 
 
-@pytest.mark.core
 def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, etcdctl, tmp_path):
     def client(name):
         lost.client("app", tmp_path / name)
@@ -103,7 +102,6 @@ def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, e
     assert app("get", "/app/before", "--print-value-only") == "1"
 
 
-@pytest.mark.slow
 def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes, project, connect):
     lost = project.running(inventory(nodes, 1))
     former_root, claim = connect(lost), shell(nodes, FIRST, f"cat {ETC}/claim")

@@ -11,7 +11,7 @@ from dev.nodes.inspection import FIRST, process, processes, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = pytest.mark.feature("members")
+pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 
 
 def appear_in_order(text: str, *parts: str) -> bool:
@@ -20,7 +20,6 @@ def appear_in_order(text: str, *parts: str) -> bool:
     return -1 not in positions and positions == sorted(positions)
 
 
-@pytest.mark.core
 def test_scaling_from_three_to_five_and_back_loses_no_write(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -51,7 +50,6 @@ def test_scaling_from_three_to_five_and_back_loses_no_write(
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 def test_cluster_scales_from_one_to_five_and_back_to_one(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -86,7 +84,6 @@ def assert_rejected(stack: Stack, *parts: str) -> None:
             assert part in outcome.text
 
 
-@pytest.mark.slow
 def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -124,7 +121,6 @@ def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
     assert processes(nodes, 3) == before[:3]
 
 
-@pytest.mark.slow
 def test_only_member_can_be_replaced_and_change_its_ports(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -143,7 +139,6 @@ def test_only_member_can_be_replaced_and_change_its_ports(
 
 
 @pytest.mark.feature("settings")
-@pytest.mark.slow
 def test_port_change_loses_no_write(nodes: Lab, project: Project, connect: Connect) -> None:
     stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))

@@ -92,6 +92,7 @@ def test_a_half_done_join_is_told_from_a_half_done_removal(nodes, project, conne
     connect(stack).assert_one_healthy_cluster(*names(1, 3))
 
 
+@pytest.mark.slow
 def test_a_removal_is_taken_back_after_an_unrecorded_uninstall(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     stack.write(inventory(nodes, 2))

@@ -18,7 +18,7 @@ from dev.nodes.inspection import process, processes, shell
 from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("monitoring")
+pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
 
 LABELS = ("cls", "ins", "ip", "job")
 INSTANCE_METRICS = "etcd_.*|etcd:ins:.*|up|scrape_.*|go_.*|process_.*|grpc_.*|os_.*|promhttp_.*"
@@ -30,7 +30,6 @@ THREE = ("etcd-1", "etcd-2", "etcd-3")
 UNITS = ("etcd-monitor", "etcd-monitor-alerts")
 
 
-@pytest.mark.core
 def test_series_have_the_labels_of_the_model_and_a_dead_member_raises_its_alert(
     nodes_with_monitor, project
 ):
@@ -48,7 +47,6 @@ def test_series_have_the_labels_of_the_model_and_a_dead_member_raises_its_alert(
     monitor.until(FIRING, lambda series: firing(series) >= MEMBER_DOWN)
 
 
-@pytest.mark.slow
 def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
     nodes_with_monitor: Lab, project: Project, tmp_path: Path
 ) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from tests.live.examples import ExampleStack, example
 
-pytestmark = pytest.mark.feature("programs")
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 
 
 def test_one_call_replaces_the_five_released_ones(nodes, project, tmp_path):

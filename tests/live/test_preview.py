@@ -17,7 +17,7 @@ pytestmark = pytest.mark.feature("previews")
 ALL = "etcd-1, etcd-2 and etcd-3"
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_preview_begins_with_a_summary_of_the_update(three: Stack, lab: Lab) -> None:
     before = three.config
     unchanged = three.preview().text

@@ -13,7 +13,7 @@ from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = pytest.mark.feature("root-password")
+pytestmark = [pytest.mark.feature("root-password"), pytest.mark.slow]
 
 EXTERNAL = 'gïven "once" it\'s \\ there'
 DECLARED: dict[str, Any] = {
@@ -31,7 +31,6 @@ def assert_root_password(stack: Stack, client: EtcdctlClient, rejected: str) -> 
         assert "invalid user ID or password" in attempt.stderr
 
 
-@pytest.mark.core
 def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

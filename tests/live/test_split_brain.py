@@ -9,7 +9,7 @@ from tests.live.status import read_status, type_in
 from tests.node.members import eventually
 from tests.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
 
-pytestmark = pytest.mark.feature("status", "lost-members")
+pytestmark = [pytest.mark.feature("status", "lost-members"), pytest.mark.slow]
 
 
 def write_at(nodes, client, seq):
@@ -58,7 +58,7 @@ def assert_one_cluster(stack, client, value):
     assert (status := stack.status()).status == 0, status.text
 
 
-@pytest.mark.parametrize("kept", ["etcd-2 etcd-3", pytest.param("etcd-1", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("kept", ["etcd-2 etcd-3", "etcd-1"])
 def test_either_side_is_kept_after_force_new_cluster(nodes, project, connect, etcdctl, kept):
     stack = project.running(inventory(nodes, 3))
     client = connect(stack)
@@ -83,7 +83,6 @@ def test_either_side_is_kept_after_force_new_cluster(nodes, project, connect, et
     assert_one_cluster(stack, client, kept.split()[0])
 
 
-@pytest.mark.slow
 def test_a_member_that_was_restored_by_hand_is_kept(nodes, project, connect, etcdctl):
     stack = project.running(inventory(nodes, 3))
     client = connect(stack)
@@ -103,7 +102,6 @@ def test_a_member_that_was_restored_by_hand_is_kept(nodes, project, connect, etc
     assert_one_cluster(stack, client, "etcd-3")
 
 
-@pytest.mark.slow
 def test_a_side_without_a_quorum_is_kept(nodes, backed_up, connect, etcdctl):
     stack, client = backed_up, connect(backed_up)
     write_at(nodes, client, 3)
@@ -120,7 +118,6 @@ def test_a_side_without_a_quorum_is_kept(nodes, backed_up, connect, etcdctl):
     assert_one_cluster(stack, client, "etcd-3")
 
 
-@pytest.mark.slow
 def test_a_forced_member_is_kept_when_the_others_are_gone(nodes, backed_up, connect, etcdctl):
     stack, client = backed_up, connect(backed_up)
     config = stack.config

@@ -13,7 +13,7 @@ from tests.live.runs import assert_refused, destroy
 from tests.live.status import StatusReport, apply_edits, read_status
 from tests.node.members import eventually
 
-pytestmark = pytest.mark.feature("status", "half-done")
+pytestmark = [pytest.mark.feature("status", "half-done"), pytest.mark.slow]
 
 
 def half_done(stack: Stack, operation: str) -> StatusReport:

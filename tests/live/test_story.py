@@ -9,7 +9,7 @@ from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 
-pytestmark = pytest.mark.feature("create", "restore")
+pytestmark = pytest.mark.feature("create", "restore", "destroy")
 
 CLIENTS = {"app": {"kind": "generic", "prefix": "/app/", "permission": "readwrite"}}
 QUOTA = 64 * 2**20

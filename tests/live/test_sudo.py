@@ -8,7 +8,7 @@ from etcd_component.ssh import Login
 from etcd_component.ssh.failures import NOT_ROOT, Kind, kind_of
 from etcd_component.status.collect import nodes
 
-pytestmark = pytest.mark.feature("ssh")
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 
 def admin(lab, *, sudo=True):

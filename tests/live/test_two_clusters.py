@@ -17,7 +17,7 @@ from dev.nodes.inspection import FIRST, processes
 from tests.live.certificates import assert_two_clusters
 from tests.live.hosts import group
 
-pytestmark = pytest.mark.feature("several-clusters")
+pytestmark = [pytest.mark.feature("several-clusters"), pytest.mark.slow]
 
 UP = ("up", "--yes", "--skip-preview", "--continue-on-error")
 
@@ -52,7 +52,6 @@ def output_on_terminal(stack: Stack, *argv: str) -> str:
     return output
 
 
-@pytest.mark.core
 def test_each_of_two_clusters_is_selected_by_name_and_no_secret_is_printed(
     nodes: Lab, project: Project, etcdctl: Path
 ) -> None:

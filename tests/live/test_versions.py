@@ -18,7 +18,7 @@ from dev.lab.releases import ASCENDING, architecture, archive_name
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("versions")
+pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 SNAPSHOTS = "/var/lib/etcd-node/etcd"
@@ -56,7 +56,6 @@ def confirmed(outcome: Outcome, version: str) -> bool:
     return f"etcd-3: all members run {version}, the cluster is at {minor}" in outcome.text
 
 
-@pytest.mark.core
 def test_upgrades_and_downgrades_through_all_minors_lose_no_write(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -120,7 +119,6 @@ def broken(lab: Lab) -> str:
     return hashlib.sha256(packed.getvalue()).hexdigest()
 
 
-@pytest.mark.slow
 def test_failed_upgrade_is_rolled_back_and_spares_the_other_members(
     three: Stack, lab: Lab, connect: Connect, broken: str
 ) -> None:

@@ -13,7 +13,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.terminal import converse
 
-pytestmark = pytest.mark.feature("previews")
+pytestmark = [pytest.mark.feature("previews"), pytest.mark.slow]
 
 UP = "pulumi up --yes --skip-preview --stack"
 WITHOUT_HOOKS = UP.replace("--yes", "--yes --continue-on-error")
@@ -139,7 +139,6 @@ def test_warnings_stay_before_in_and_after_a_step_that_fails(nodes, project, mai
     assert [text.count(f"take care of {name}") for name in ("first", "failing", "last")] == [1] * 3
 
 
-@pytest.mark.slow
 def test_a_library_with_secret_outputs_warns_of_a_removal_and_a_destroy(nodes, project, main):
     main.write_text(LIBRARY + 'EtcdCluster("etcd", model)\n')
     stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))

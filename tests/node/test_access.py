@@ -42,6 +42,7 @@ STEPS: list[tuple[str, dict[str, str]]] = [
 ]
 
 
+@pytest.mark.slow
 def test_interrupted_access_setup_is_completed(single: Members) -> None:
     for done in range(1, len(STEPS) + 1):
         for path, body in STEPS[:done]:
@@ -55,6 +56,7 @@ def test_interrupted_access_setup_is_completed(single: Members) -> None:
         assert "header" in single.call(1, "auth/role/delete", {"role": "root"})
 
 
+@pytest.mark.slow
 def test_access_without_quorum_fails(cluster: Cluster) -> None:
     two = cluster(2, waits=SHORT_WAITS).bootstrap()
     two.stop(2)
@@ -85,6 +87,7 @@ def assert_change_is_refused_while_removals_are_pending(two: Members) -> None:
     two.call(1, "auth/role/delete", {"role": "kept"}, two.token(1))
 
 
+@pytest.mark.core
 def test_root_password_rotation_waits_for_removals_and_accepts_the_previous_password(
     cluster: Cluster,
 ) -> None:
@@ -108,6 +111,7 @@ def test_root_password_rotation_waits_for_removals_and_accepts_the_previous_pass
     assert "restarted" in two.run(1, *rollout, stdin=both).stdout
 
 
+@pytest.mark.slow
 def test_access_with_wrong_root_password_fails(one: Members) -> None:
     refused = one.access(1, "another", check=False)
 
@@ -117,6 +121,7 @@ def test_access_with_wrong_root_password_fails(one: Members) -> None:
     assert one.token(1, PASSWORD) is not None
 
 
+@pytest.mark.slow
 def test_interrupted_root_password_rotation_is_completed(one: Members) -> None:
     # As if the previous run was killed right after it changed the password.
     one.call(1, "auth/user/changepw", {"name": "root", "password": NEW}, one.token(1))

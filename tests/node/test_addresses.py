@@ -10,7 +10,7 @@ from dev.lab import Lab
 from tests.node.conftest import SUBNET
 from tests.node.members import Members, in_parallel
 
-pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
+pytestmark = pytest.mark.feature("addresses")
 
 
 def by_ipv6(lab: Lab) -> Callable[[int], str]:
@@ -26,7 +26,10 @@ def by_name(lab: Lab) -> Callable[[int], str]:
     return lambda seq: f"node{seq + 9}.example.org"
 
 
-@pytest.mark.parametrize("assign_addresses", [by_ipv6, by_name])
+@pytest.mark.parametrize(
+    "assign_addresses",
+    [pytest.param(by_ipv6, marks=pytest.mark.slow), pytest.param(by_name, marks=pytest.mark.core)],
+)
 def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
     nodes: Lab, assign_addresses: Callable[[Lab], Callable[[int], str]]
 ) -> None:

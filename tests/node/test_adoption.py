@@ -204,6 +204,7 @@ def traces(former: foreign.Foreign, seq: int) -> list[str]:
     return [path for path in found if not path.endswith(f"/{former.unit}")]
 
 
+@pytest.mark.core
 def test_one_etcd_runs_at_any_time_if_the_former_unit_has_another_name(nodes):
     former = foreign.autobase(nodes, 1, user="root")
     members, before = described(former, "dcs"), former_files(former, 1)

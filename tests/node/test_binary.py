@@ -51,6 +51,7 @@ def fetch(members: Members) -> str:
     return "/var/tmp/etcd-test.tar.gz"
 
 
+@pytest.mark.core
 def test_archive_is_installed_once_and_beside_other_versions(single: Members) -> None:
     assert f"etcd {VERSION} is installed in {DIRECTORY}" in single.put_binary(1).stdout
     assert single.shell(1, f"ls {DIRECTORY}/bin").split() == ["etcd", "etcdctl", "etcdutl"]
@@ -77,12 +78,14 @@ def test_archive_with_wrong_checksum_is_refused(empty: Members) -> None:
     assert installed_versions(empty) == []
 
 
+@pytest.mark.slow
 def test_archive_without_known_checksum_is_not_downloaded(empty: Members) -> None:
     refused = empty.put_binary(1, "--url", f"http://{SUBNET}.1:1/nothing", check=False)
     assert refused.returncode == 1
     assert "no checksum of etcd 3.6.16 for amd64 is known" in refused.stderr
 
 
+@pytest.mark.slow
 def test_truncated_archive_is_refused(empty: Members) -> None:
     path = fetch(empty)
     empty.shell(1, f"truncate -s 1000000 {path}")
@@ -95,6 +98,7 @@ def test_truncated_archive_is_refused(empty: Members) -> None:
     assert installed_versions(empty) == []
 
 
+@pytest.mark.slow
 def test_archive_of_another_version_is_refused(empty: Members) -> None:
     path = f"file://{fetch(empty)}"
     empty.version = "3.6.17"
@@ -106,6 +110,7 @@ def test_archive_of_another_version_is_refused(empty: Members) -> None:
     assert installed_versions(empty) == []
 
 
+@pytest.mark.slow
 def test_unreachable_mirror_is_reported_without_its_credentials(empty: Members) -> None:
     empty.waits = {"download_retry": 0.1}
     refused = empty.put_binary(
@@ -188,6 +193,7 @@ def test_download_from_a_stalled_or_endless_mirror_is_aborted(
     assert empty.shell(1, "ls -A /opt/etcd/versions") == ""
 
 
+@pytest.mark.slow
 def test_installation_keeps_foreign_files_in_the_version_directory(single: Members) -> None:
     single.shell(
         1,
@@ -223,6 +229,7 @@ def test_uploaded_archive_is_installed(single: Members) -> None:
     assert "is installed" in single.put_binary(1, *options, fetch(single)).stdout
 
 
+@pytest.mark.slow
 def test_preinstalled_binaries_are_used_if_their_version_matches(single: Members) -> None:
     missing = single.put_binary(1, "--method", "preinstalled", check=False)
     assert missing.returncode == 1
@@ -372,6 +379,7 @@ def test_package_installation_applies_policy_rc_d_to_other_services(
         packaged.shell(1, _DELETE_OTHER_SERVICE)
 
 
+@pytest.mark.slow
 def test_only_a_package_of_the_version_is_installed_and_its_service_never_starts(
     packaged: Members,
 ) -> None:

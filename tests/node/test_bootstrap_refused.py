@@ -33,6 +33,7 @@ def assert_start_does_not_bootstrap(members: Members, seq: int) -> None:
     assert members.shell(seq, "ls /data/etcd/member/wal 2>/dev/null", check=False) == ""
 
 
+@pytest.mark.slow
 def test_instance_cannot_bootstrap_before_its_join_or_after_a_killed_one(cluster: Cluster) -> None:
     single = cluster(1)
     single.prepare(1)
@@ -64,6 +65,7 @@ def test_instance_cannot_bootstrap_before_its_join_or_after_a_killed_one(cluster
     assert membership_lines(single, 1) == lines_without_bootstrap(single, 1)
 
 
+@pytest.mark.slow
 def test_member_starts_neither_before_its_join_nor_after_it_left(
     cluster: Cluster,
 ) -> None:

@@ -20,6 +20,7 @@ def linked(cluster: Cluster, target: str = f"{FAST}/etcd", link: str = "/data/et
     return single
 
 
+@pytest.mark.slow
 def test_symlink_to_a_foreign_directory_is_refused(cluster: Cluster) -> None:
     single = linked(cluster)
     single.shell(
@@ -34,6 +35,7 @@ def test_symlink_to_a_foreign_directory_is_refused(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize("link", ["to a directory", "dangling", "to a parent"])
+@pytest.mark.slow
 def test_uninstall_deletes_the_data_behind_a_symlink_and_keeps_the_link(
     cluster: Cluster, link: str
 ) -> None:
@@ -84,6 +86,7 @@ def test_changed_symlink_is_refused_and_no_data_is_deleted(cluster: Cluster) -> 
         ("echo >/data/file; ln -s /data/file /data/etcd", "/data/file is not a directory"),
     ],
 )
+@pytest.mark.slow
 def test_broken_symlinks_and_links_to_system_directories_are_refused(
     cluster: Cluster, script: str, message: str
 ) -> None:
@@ -106,6 +109,7 @@ def test_uninstall_keeps_a_data_directory_that_contains_a_mount(cluster: Cluster
     assert "Its data remains in /data/etcd, because /data/etcd/more is mounted there" in output
 
 
+@pytest.mark.slow
 def test_two_clusters_cannot_share_a_directory_through_a_symlink(cluster: Cluster) -> None:
     single = cluster(1)
     single.send_program(1)

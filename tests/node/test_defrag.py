@@ -26,7 +26,7 @@ from tests.node.defragmentation import (
 )
 from tests.node.members import Members, credentials, eventually, in_parallel
 
-pytestmark = [pytest.mark.feature("defrag"), pytest.mark.slow]
+pytestmark = pytest.mark.feature("defrag")
 
 SMALL_DISK = """set -e
 systemctl stop etcd
@@ -43,6 +43,7 @@ def defragmentations(members: Members, seq: int) -> list[tuple[datetime, datetim
     return spans_in(members.shell(seq, JOURNAL))
 
 
+@pytest.mark.slow
 def test_a_full_cluster_recovers_by_rule_despite_faults(cluster: Cluster) -> None:
     members = cluster(4, learners=frozenset({4}), options=QUOTA).bootstrap([1, 2, 3], access=True)
     members.join(4)
@@ -122,6 +123,7 @@ def finish_in_the_sandbox(members: Members) -> None:
 
 
 @pytest.mark.parametrize("version", VERSIONS[1:])
+@pytest.mark.core
 def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     cluster: Cluster, version: str
 ) -> None:
@@ -150,6 +152,7 @@ def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     assert members.shell(1, f"find {places} -name '*defrag*'") == ""
 
 
+@pytest.mark.slow
 def test_a_member_with_the_keys_of_kubernetes_is_restarted(cluster: Cluster) -> None:
     members = cluster(3).bootstrap(access=True)
     for key in ("/large/1", "/large/2"):

@@ -92,6 +92,7 @@ def test_machine_without_etcd_node_is_claimed_and_uninstalled(single: Members) -
         assert single.shell(1, left, check=False) == ""
 
 
+@pytest.mark.slow
 def test_uninstall_fails_on_a_claimed_machine_without_etcd_node(single: Members) -> None:
     log_in_and_copy(single)
     claim(single)
@@ -103,6 +104,7 @@ def test_uninstall_fails_on_a_claimed_machine_without_etcd_node(single: Members)
     assert single.shell(1, f"ls {CLAIM}") == CLAIM
 
 
+@pytest.mark.slow
 def test_claim_with_failed_preflight_changes_nothing(single: Members) -> None:
     log_in_and_copy(single)
     refused = claim(single, "--client-port", "22")
@@ -160,6 +162,7 @@ SFTP = {
 
 
 @pytest.mark.parametrize("fault", SFTP)
+@pytest.mark.slow
 def test_the_advice_for_missing_sftp_leaves_an_sshd_that_starts(single, fault):
     single.shell(1, "cp /etc/ssh/sshd_config /root")
     try:
@@ -186,6 +189,7 @@ DIRECTORIES = {
 
 
 @pytest.mark.parametrize("case", DIRECTORIES)
+@pytest.mark.slow
 def test_agent_directory_that_others_control_is_refused(single: Members, case: str) -> None:
     path = f"{HOME}/{command_line.DIRECTORY}"
     single.shell(1, DIRECTORIES[case].replace("{}", path))
@@ -199,6 +203,7 @@ def test_agent_directory_that_others_control_is_refused(single: Members, case: s
         single.shell(1, f"rm -rf {path} /srv/theirs; chmod 700 {HOME}")
 
 
+@pytest.mark.slow
 def test_login_without_root_privileges_is_refused(single: Members) -> None:
     done = as_admin(single, "sh -s", command_line.log_in("etcd-node"))
     assert done.returncode == 1

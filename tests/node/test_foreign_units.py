@@ -7,7 +7,7 @@ import pytest
 from etcd_component import render
 from tests.node.members import eventually
 
-pytestmark = pytest.mark.feature("other-units")
+pytestmark = [pytest.mark.feature("other-units"), pytest.mark.slow]
 
 ALL = ("--remove-data", "--no-final-snapshot")
 VENDOR = "/lib/systemd/system/etcd.service"
@@ -95,7 +95,6 @@ def test_a_unit_that_an_earlier_release_has_hidden_comes_back(single, command):
     assert state(single) == before
 
 
-@pytest.mark.slow
 def test_a_hidden_unit_that_a_boot_has_not_started_comes_back(single):
     single.claim(1)
     single.shell(1, TAKEN["a package that starts at boot"])

@@ -108,6 +108,7 @@ def test_node_of_a_member_cannot_be_claimed_for_another_instance(three: Members)
     assert "is claimed" in three.claim(1).stdout
 
 
+@pytest.mark.slow
 def test_manual_uninstall_and_leave_require_confirmation(three: Members) -> None:
     processes = three.pids()
     for options in ((), ("--remove-data",), ("--name", "etcd-1"), ("--yes",)):
@@ -133,6 +134,7 @@ def test_manual_uninstall_and_leave_require_confirmation(three: Members) -> None
 # ---- a machine that comes back after its member was stopped or removed
 
 
+@pytest.mark.slow
 def test_node_of_a_stopped_member_cannot_be_claimed_for_another_instance(three: Members) -> None:
     three.stop(3)
     location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
@@ -150,6 +152,7 @@ def remove_third_member(members: Members) -> None:
     members.run(1, "remove-member", "--lost", members.urls([3]), stdin=credentials())
 
 
+@pytest.mark.slow
 def test_node_of_a_removed_member_can_be_claimed_for_another_instance(three: Members) -> None:
     remove_third_member(three)
     location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
@@ -174,6 +177,7 @@ def test_node_of_a_removed_member_can_be_claimed_for_another_instance(three: Mem
 # ---- claims and uninstalls of single instances
 
 
+@pytest.mark.slow
 def test_wrong_etcd_seq_can_be_corrected_before_the_join(cluster: Cluster) -> None:
     two = cluster(2)
     two.prepare_all()
@@ -189,6 +193,7 @@ def test_wrong_etcd_seq_can_be_corrected_before_the_join(cluster: Cluster) -> No
     assert two.shell(1, "sed -n s/^name=//p /etc/etcd/etcd/claim") == "etcd-4"
 
 
+@pytest.mark.slow
 def test_uninstall_removes_the_member_only_with_a_claim(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     single.shell(1, "rm /etc/etcd/etcd/claim")
@@ -207,6 +212,7 @@ def test_uninstall_removes_the_member_only_with_a_claim(cluster: Cluster) -> Non
 
 
 @pytest.mark.parametrize("part", ["data_directory.remove", "uninstall._remove_what_is_shared"])
+@pytest.mark.slow
 def test_killed_uninstall_is_completed_by_the_next_run(cluster: Cluster, part: str) -> None:
     single = cluster(1).bootstrap()
     single.send_program(1)
@@ -222,6 +228,7 @@ def test_killed_uninstall_is_completed_by_the_next_run(cluster: Cluster, part: s
 # ---- conflicting claims
 
 
+@pytest.mark.slow
 def test_only_one_of_two_simultaneous_claims_succeeds(cluster: Cluster) -> None:
     single, other = cluster(1), cluster(1, owner=OTHER)
     single.send_program(1)
@@ -263,6 +270,7 @@ def first(lab: Lab, request: pytest.FixtureRequest) -> Members:
         ),
     ],
 )
+@pytest.mark.slow
 def test_claim_is_refused_if_another_claim_has_its_ports_or_directory(
     first: Members, settings: dict[str, object], message: str
 ) -> None:

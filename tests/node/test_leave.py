@@ -38,6 +38,7 @@ def test_two_of_five_members_leave_at_once(cluster: Cluster) -> None:
     assert five.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
 
 
+@pytest.mark.slow
 def test_learner_can_leave_but_not_its_only_voter(cluster: Cluster) -> None:
     two = cluster(2, learners=frozenset({2})).bootstrap([1], access=True)
     two.join(2, founders=[1])
@@ -52,6 +53,7 @@ def test_learner_can_leave_but_not_its_only_voter(cluster: Cluster) -> None:
     assert not two.is_active(2)
 
 
+@pytest.mark.slow
 def test_last_member_cannot_leave(cluster: Cluster) -> None:
     """Pulumi runs `leave` for the last member only if its resource is replaced or targeted."""
     two = cluster(2).bootstrap()
@@ -117,6 +119,7 @@ def test_interrupted_leave_is_completed(three: Members) -> None:
     assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
 
 
+@pytest.mark.slow
 def test_member_without_its_membership_file_can_leave(cluster: Cluster) -> None:
     three = cluster(3).bootstrap(access=True)
     three.stop(2)

@@ -12,12 +12,11 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import PASSWORD, Members, credentials, eventually
 
-pytestmark = pytest.mark.feature("guards")
+pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 SHORT_LIMIT: dict[str, float] = {"limit": 3}
 
 
-@pytest.mark.slow
 def test_unresponsive_mirror_ends_the_run_after_the_time_limit(cluster: Cluster) -> None:
     single = cluster(1)
     single.send_program(1)
@@ -37,7 +36,6 @@ def test_unresponsive_mirror_ends_the_run_after_the_time_limit(cluster: Cluster)
     assert ".new" not in single.shell(1, "ls -A /opt/etcd/versions")
 
 
-@pytest.mark.slow
 def test_unresponsive_etcd_ends_the_run_after_the_time_limit(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     single.waits = SHORT_LIMIT

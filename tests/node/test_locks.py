@@ -12,7 +12,7 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually
 
-pytestmark = pytest.mark.feature("guards")
+pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 # Locks every file that the user `nobody` can open below these directories.
 _LOCK_ALL = """

@@ -114,6 +114,7 @@ def test_rolled_back_member_rejoins_and_its_old_data_is_kept(three: Members) -> 
     assert copies(three, 3) == [kept]
 
 
+@pytest.mark.slow
 def test_rejoin_does_not_change_a_running_member(three: Members) -> None:
     process, former = three.pid(3), three.member_id(3)
 
@@ -288,6 +289,7 @@ def test_member_without_its_database_does_not_start_and_can_rejoin(three: Member
     assert len(copies(three, 3)) == 1
 
 
+@pytest.mark.slow
 def test_etcd_does_not_start_with_the_data_of_another_member(three: Members) -> None:
     """Two processes with the same member ID would have two votes."""
     packed = three.shell(1, "tar -C /data/etcd -czS member | base64 -w 0")
@@ -345,6 +347,7 @@ def test_rejoin_that_is_killed_at_each_step_is_continued_by_the_next_run(three: 
 # ---- on clusters of their own
 
 
+@pytest.mark.slow
 def test_corrupted_member_rejoins_only_with_a_quorum_of_the_others(cluster: Cluster) -> None:
     three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
     damage(three, 3)

@@ -32,6 +32,7 @@ def facts(single):
     return json.loads(single.run(1, "facts").stdout)
 
 
+@pytest.mark.slow
 def test_a_new_member_needs_the_disk_of_a_mount_unit(single):
     single.shell(1, f"{MOUNT_UNIT}; systemctl daemon-reload")
     refused = single.claim(1, check=False).stderr
@@ -42,6 +43,7 @@ def test_a_new_member_needs_the_disk_of_a_mount_unit(single):
     assert single.preflight()[0] == 0
 
 
+@pytest.mark.core
 def test_nothing_writes_or_starts_without_the_disk(single):
     single.shell(1, f"{FSTAB}; mount '{POINT}'")
     single.prepare(1)

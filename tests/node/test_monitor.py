@@ -107,6 +107,7 @@ def machine(node: Lab) -> Machine:
     return result
 
 
+@pytest.mark.slow
 def test_monitor_preflight_reports_all_problems_and_changes_nothing(
     machine: Machine,
 ) -> None:
@@ -133,6 +134,7 @@ def test_monitor_preflight_reports_all_problems_and_changes_nothing(
     )
 
 
+@pytest.mark.slow
 def test_monitor_of_another_stack_is_neither_changed_nor_removed(machine: Machine) -> None:
     machine.claim("f" * 16)
     assert "this machine has the monitor of another stack" in machine.preflight().stderr
@@ -149,6 +151,7 @@ def test_monitor_of_another_stack_is_neither_changed_nor_removed(machine: Machin
     assert machine.shell("ls -d /etc/etcd-monitor 2>/dev/null; :") == ""
 
 
+@pytest.mark.slow
 def test_packaged_victoria_metrics_service_never_starts(machine: Machine) -> None:
     machine.claim()
     machine.shell("dpkg --purge victoria-metrics >/dev/null 2>&1; :")
@@ -162,6 +165,7 @@ def test_packaged_victoria_metrics_service_never_starts(machine: Machine) -> Non
     assert machine.shell("ls /usr/sbin/policy-rc.d 2>/dev/null; :") == ""
 
 
+@pytest.mark.slow
 def test_incomplete_file_transfer_changes_nothing(machine: Machine) -> None:
     machine.claim()
     key, other = "pki/etcd/client.key", "pki/dev/client.key"
@@ -177,6 +181,7 @@ def test_incomplete_file_transfer_changes_nothing(machine: Machine) -> None:
         assert "is not a file name" in output
 
 
+@pytest.mark.slow
 def test_secrets_of_deleted_clusters_are_removed_from_the_monitor(machine: Machine) -> None:
     machine.claim()
     for names in (["etcd", "dev"], ["etcd"]):
@@ -192,6 +197,7 @@ def process_ids(machine: Machine) -> list[str]:
     return machine.shell(show).split()
 
 
+@pytest.mark.core
 def test_new_rules_need_no_restart_and_invalid_rules_are_refused(
     machine: Machine,
 ) -> None:
@@ -239,6 +245,7 @@ def test_crash_loop_of_the_monitor_is_reported_with_its_reason(machine: Machine)
     assert "permission denied" in output
 
 
+@pytest.mark.slow
 def test_monitor_data_behind_a_symlink_is_checked_and_removed(machine: Machine) -> None:
     machine.shell(
         f"mkdir -p /srv/other/real {DATA} && rmdir {DATA} && ln -s /srv/other/real {DATA}"
@@ -257,6 +264,7 @@ def test_monitor_data_behind_a_symlink_is_checked_and_removed(machine: Machine) 
     machine.shell(f"rm {DATA}")
 
 
+@pytest.mark.slow
 def test_unclaimed_monitor_is_neither_changed_nor_removed(machine: Machine) -> None:
     machine.claim()
     machine.configure(one=RULES)
@@ -271,6 +279,7 @@ def test_unclaimed_monitor_is_neither_changed_nor_removed(machine: Machine) -> N
     assert machine.shell("find /etc/etcd-monitor -type f | sort") == before
 
 
+@pytest.mark.slow
 def test_the_monitor_needs_the_disk_behind_a_link(machine):
     line = "/srv/other/disk /srv/other/mnt none bind,nofail 0 0"
     machine.shell(f"mkdir -p /srv/other/disk /srv/other/mnt; ln -s /srv/other/mnt {DATA}")

@@ -7,7 +7,7 @@ from etcd_component.shared.diagnosis import network
 from etcd_component.status.collect.facts import parse
 from tests.node.members import credentials, eventually, in_parallel
 
-pytestmark = pytest.mark.feature("status")
+pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 
 
 def networks(members, *seqs):
@@ -41,7 +41,6 @@ def test_closed_port_and_mtu_are_named_and_nothing_restarts(cluster, nodes):
     assert three.pids() == pids
 
 
-@pytest.mark.slow
 def test_probes_leave_no_line_in_the_log(three):
     count = "journalctl -u etcd | grep -ciE 'rejected conn|http' || true"
     eventually("etcd has settled", lambda: networks(three, 2)["etcd-2"].serving)
@@ -50,7 +49,6 @@ def test_probes_leave_no_line_in_the_log(three):
     assert three.shell(2, count) == before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "words"),
     [
@@ -70,7 +68,6 @@ def test_each_kind_of_rule_is_one_cause(three, lab, rule, words):
     assert f"cannot reach {words}" in line
 
 
-@pytest.mark.slow
 def test_member_whose_own_port_is_closed_comes_back(three, lab):
     """The gate cannot see that port from outside, so it must not need it."""
     three.change(snapshot_count=9997)
@@ -79,7 +76,6 @@ def test_member_whose_own_port_is_closed_comes_back(three, lab):
         assert "header" in three.put(1, "key", "value")
 
 
-@pytest.mark.slow
 def test_cut_off_member_is_told_from_stopped_and_dead_ones(cluster, nodes):
     three = cluster(3).bootstrap(access=True)
     three.waits = {"login": 0}
@@ -94,7 +90,6 @@ def test_cut_off_member_is_told_from_stopped_and_dead_ones(cluster, nodes):
     assert causes(three) == ""
 
 
-@pytest.mark.slow
 def test_mtu_is_named_at_both_ends_and_its_remedy_ends_it(cluster, nodes):
     three = cluster(3).bootstrap()
     with faults.small_mtu(nodes, 12):
@@ -106,7 +101,6 @@ def test_mtu_is_named_at_both_ends_and_its_remedy_ends_it(cluster, nodes):
             assert causes(three) == ""
 
 
-@pytest.mark.slow
 def test_preflight_names_the_same_over_ipv6(cluster, nodes):
     two = cluster(2)
     two.send_program(1)
@@ -125,7 +119,6 @@ def test_preflight_names_the_same_over_ipv6(cluster, nodes):
         assert "above 1400 bytes" in preflight("INPUT -m length --length 1401:65535 -j DROP")
 
 
-@pytest.mark.slow
 def test_failed_bootstrap_names_the_mtu(cluster, nodes):
     two = cluster(2, waits={"start": 6, "peers": 1})
     two.prepare_all()
@@ -134,7 +127,6 @@ def test_failed_bootstrap_names_the_mtu(cluster, nodes):
         assert "drops packets above 1400" in two.join(2, founders=two.seqs, check=False).stderr
 
 
-@pytest.mark.slow
 def test_silent_name_server_is_named_and_no_probe_hangs(cluster, nodes):
     three = cluster(3, addresses=lambda seq: f"m{seq}.lab.test")
     hosts = "".join(f"{three.lab_address(seq)} {three.address(seq)}\n" for seq in three.seqs)

@@ -21,7 +21,7 @@ from etcd_component.ssh import client, config, host_keys, offer, probe, trial
 from etcd_component.ssh.errors import LoginError
 from tests.node.members import OWNER, PASSWORD, Members, eventually, in_parallel, program
 
-pytestmark = pytest.mark.feature("install")
+pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 
 PYTHON, OPENSSH = "3.15.1", "10.5p1"
 """The newest releases on conda-forge."""

@@ -9,7 +9,7 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually, in_parallel, without_slow_disk
 
-pytestmark = pytest.mark.feature("preflight")
+pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
 
 
 @dataclass(frozen=True)

@@ -69,6 +69,7 @@ def test_changed_setting_restarts_each_member_once_without_lost_writes(three: Me
     assert writer.longest_gap() < 1
 
 
+@pytest.mark.slow
 def test_rollout_reports_files_that_were_changed_by_hand(three: Members) -> None:
     model, instance = three.model, three.instance(1)
     declared = render.fingerprint(
@@ -98,6 +99,7 @@ def assert_restart_is_refused(three: Members, message: str) -> None:
     assert three.pid(1) == process
 
 
+@pytest.mark.slow
 def test_nospace_alarm_is_disarmed_for_a_restart_if_all_members_have_room(three: Members) -> None:
     change(three)
     alarm = {"action": "ACTIVATE", "memberID": three.member_id(2), "alarm": "NOSPACE"}
@@ -121,6 +123,7 @@ def test_restart_is_refused_while_a_member_is_down_or_unreachable(three: Members
     assert_restart_is_refused(three, message)
 
 
+@pytest.mark.slow
 def test_rollout_without_quorum_starts_only_stopped_members(three: Members) -> None:
     """Stopped members start without a health check, else the quorum could never return."""
     three.waits = SHORT_WAITS
@@ -156,6 +159,7 @@ def test_stopped_member_starts_as_soon_as_it_gets_a_new_configuration(three: Mem
         assert "restarted" in three.rollout(seq).stdout
 
 
+@pytest.mark.slow
 def test_invalid_setting_affects_only_one_member_and_can_be_reverted(
     three: Members,
 ) -> None:

@@ -10,6 +10,7 @@ NEW = "that of the new stack"
 _LEFT = "find /run /run/systemd/system -maxdepth 1 -name 'etcd?reset*'"
 
 
+@pytest.mark.core
 def test_killed_reset_restarts_the_member_and_is_repeated(cluster):
     members = cluster(3).bootstrap(access=True)
     members.make_leader(1)

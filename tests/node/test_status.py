@@ -16,7 +16,7 @@ from etcd_component.status.collect.members import query_cluster, query_member
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, eventually, in_parallel
 
-pytestmark = pytest.mark.feature("status")
+pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 
 
 def status(members: Members, seq: int = 1) -> str:

@@ -62,6 +62,7 @@ def test_certificate_and_key_are_replaced_together(three: Members) -> None:
 
 
 @pytest.mark.parametrize("missing", ["ca.crt", "server.crt", "server.key"])
+@pytest.mark.slow
 def test_incomplete_certificate_files_are_refused(three: Members, missing: str) -> None:
     serial = three.serial(1)
     certificate, key = three.authority.issue_member(three.instance(1))
@@ -75,6 +76,7 @@ def test_incomplete_certificate_files_are_refused(three: Members, missing: str) 
     assert three.serial(1) == serial
 
 
+@pytest.mark.slow
 def test_damaged_revocation_list_is_refused(three: Members) -> None:
     # With these numbers of entries, DER encodes the length of the list in 1, 2 and 3 bytes.
     for count in (0, 3, 900):
@@ -92,6 +94,7 @@ def test_damaged_revocation_list_is_refused(three: Members) -> None:
         assert three.serial(1) != serial
 
 
+@pytest.mark.slow
 def test_peer_port_refuses_client_certificates(three: Members) -> None:
     certificate, key = three.authority.issue_client()
     three.shell(1, "umask 077; cat >/tmp/client.pem", stdin=certificate + key)
@@ -110,6 +113,7 @@ def test_peer_port_refuses_client_certificates(three: Members) -> None:
 
 
 @pytest.mark.parametrize("port", [2379, 2380])
+@pytest.mark.slow
 def test_both_ports_refuse_missing_and_foreign_certificates(
     three: Members, tmp_path: Path, port: int
 ) -> None:
@@ -134,6 +138,7 @@ def install_certificate(
     return members.run(seq, "tls", stdin=text, check=False)
 
 
+@pytest.mark.slow
 def test_certificates_that_expired_on_all_members_can_be_renewed(three: Members) -> None:
     own, seconds = three.authority, 10
     for seq in three.seqs:
@@ -236,6 +241,7 @@ def test_ca_that_expires_between_its_renewal_and_the_rollout_blocks_no_restart(c
     assert three.get(3, "kept") == "yes"
 
 
+@pytest.mark.slow
 def test_certificates_can_be_installed_before_etcd(
     cluster: Cluster,
 ) -> None:
@@ -253,6 +259,7 @@ def test_certificates_can_be_installed_before_etcd(
 
 @pytest.mark.feature("revocation")
 @pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.slow
 def test_only_revoked_certificates_are_refused_without_a_restart(
     cluster: Cluster, version: str, tmp_path: Path
 ) -> None:

@@ -68,6 +68,7 @@ def test_nothing_stops_between_the_look_of_a_rollout_and_its_end(three):
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
 
 
+@pytest.mark.slow
 def test_under_nospace_a_frozen_holder_loses_its_turn_and_does_not_act(three):
     """To the other nodes, it looks like a holder that was killed or cut off."""
     three.make_leader(3)

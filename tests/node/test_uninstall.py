@@ -119,6 +119,8 @@ def two_clusters(nodes: Lab) -> tuple[Members, Members]:
     return first, other
 
 
+@pytest.mark.core
+@pytest.mark.feature("destroy", "several-clusters")
 def test_uninstall_removes_only_one_of_two_clusters_on_a_node(
     two_clusters: tuple[Members, Members],
 ) -> None:

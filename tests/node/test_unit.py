@@ -10,7 +10,7 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually
 
-pytestmark = pytest.mark.feature("create")
+pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
 
 
 def show(members: Members, name: str) -> str:
@@ -113,7 +113,6 @@ rm foreign.service */foreign.service etcd.service.d/short.conf
 systemctl daemon-reload"""
 
 
-@pytest.mark.slow
 def test_the_boot_ends_without_a_quorum_and_etcd_goes_on_waiting(cluster: Cluster) -> None:
     members = cluster(3).bootstrap()
     # A node of an earlier release gets the drop-in with the new agent, and is not restarted.

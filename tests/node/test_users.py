@@ -141,6 +141,7 @@ def test_role_has_exactly_the_permissions_of_the_inventory(members: Members) -> 
     assert output == [changes, NO_UNMANAGED]
 
 
+@pytest.mark.slow
 def test_empty_prefix_grants_access_to_every_key(members: Members) -> None:
     declare(members, *role("all", ("readwrite", "prefix", "")), *user("app", "all"))
     token = log_in(members, "app")
@@ -149,6 +150,7 @@ def test_empty_prefix_grants_access_to_every_key(members: Members) -> None:
         assert "header" in members.call(1, "kv/put", body, token)
 
 
+@pytest.mark.slow
 def test_declare_without_differences_writes_nothing(members: Members) -> None:
     declare(members, *APP, *user("app", "app"))
     before = revision(members)
@@ -162,6 +164,7 @@ def test_declare_without_differences_writes_nothing(members: Members) -> None:
     )
 
 
+@pytest.mark.core
 def test_one_run_creates_all_roles_and_users(members: Members) -> None:
     options = (
         *(*APP, "--role-grant", "app", "read", "key", "/shared", "--role", "empty"),
@@ -202,6 +205,7 @@ def test_one_run_creates_all_roles_and_users(members: Members) -> None:
 
 
 @pytest.mark.parametrize("password", [SECRET, "a" * 72, " ", "\\", '"', "ü" * 36])
+@pytest.mark.slow
 def test_any_printable_password_works(members: Members, password: str) -> None:
     declare(members, *user("app"), password=password)
     assert log_in(members, "app", password)
@@ -219,6 +223,7 @@ def test_changed_password_replaces_the_old_one(members: Members) -> None:
     assert "invalid auth token" in refused["message"]
 
 
+@pytest.mark.slow
 def test_manually_created_users_are_adopted(members: Members) -> None:
     token = members.token()
     roles = [
@@ -242,6 +247,7 @@ def test_manually_created_users_are_adopted(members: Members) -> None:
     assert roles_of(members, "nobody") == ["own"]
 
 
+@pytest.mark.slow
 def test_removal_of_a_role_reports_the_users_that_had_it(members: Members) -> None:
     declare(members, *APP, *user("app", "app"), *user("other", "app"))
     assert drop(members, "user", "app") == "user app is removed\n"
@@ -253,6 +259,7 @@ def test_removal_of_a_role_reports_the_users_that_had_it(members: Members) -> No
     assert drop(members, "role", "app") == "role app is removed\n"
 
 
+@pytest.mark.slow
 def test_unmanaged_users_and_roles_are_reported_or_removed_on_request(members: Members) -> None:
     declared = (*APP, *user("app", "app"))
     assert declare(members, *declared)[-1] == NO_UNMANAGED
@@ -275,6 +282,7 @@ def test_unmanaged_users_and_roles_are_reported_or_removed_on_request(members: M
     assert sorted(members.call(1, "auth/role/list", token=token)["roles"]) == ["app", "root"]
 
 
+@pytest.mark.slow
 def test_user_just_deleted_from_the_inventory_is_not_unmanaged(members: Members) -> None:
     declare(members, *APP, *user("app", "app"))
     # Pulumi deletes the user right after this run.
@@ -298,6 +306,7 @@ def test_user_just_deleted_from_the_inventory_is_not_unmanaged(members: Members)
         ("declare", user("other"), "the login of user other is missing"),
     ],
 )
+@pytest.mark.slow
 def test_invalid_roles_users_and_permissions_are_refused(
     members: Members, subcommand: str, options: tuple[str, ...], message: str
 ) -> None:
@@ -306,6 +315,7 @@ def test_invalid_roles_users_and_permissions_are_refused(
     assert message in refused.stderr
 
 
+@pytest.mark.slow
 def test_grant_of_a_missing_role_fails(members: Members) -> None:
     refused = declare(members, *user("app", "app"), check=False)[-1]
     assert "etcd refuses auth/user/grant: etcdserver: role name not found" in refused
@@ -316,6 +326,7 @@ def test_grant_of_a_missing_role_fails(members: Members) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_killed_run_is_completed_by_the_next_run(members: Members) -> None:
     declare(members, *APP)
     for path, body in (
@@ -376,6 +387,7 @@ def test_declare_succeeds_during_elections_and_concurrent_changes(members: Membe
     assert log_in(members, "app", f"{SECRET}9")
 
 
+@pytest.mark.slow
 def test_declare_succeeds_while_the_local_etcd_restarts(members: Members) -> None:
     restart = subprocess.Popen(
         members.lab.exec_command(members.node(1), ["systemctl", "restart", "etcd"])

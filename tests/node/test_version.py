@@ -175,6 +175,7 @@ def assert_restorable(three: Members, seq: int) -> None:
     three.shell(seq, f"grep -aq 'by the snapshot' {restored}/member/snap/db")
 
 
+@pytest.mark.core
 def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     cluster: Cluster,
 ) -> None:

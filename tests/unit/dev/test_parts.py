@@ -59,13 +59,13 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
     (tmp_path / "Makefile").write_text(
-        f"lint test-whole test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
+        f"lint test test-whole test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
     )
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
     done = subprocess.run(
         [tmp_path / ".ci/run"], env=variables, capture_output=True, text=True, check=False
     )
-    assert sorted(done.stdout.split()) == ["lint", "test-more", "test-whole"]
+    assert sorted(done.stdout.split()) == ["lint", "test", "test-more", "test-whole"]
     assert bool(done.returncode) == bool(failing)
 
 
