@@ -42,7 +42,8 @@ def test_services_outlive_their_python(nodes, project):
     shell(nodes, FIRST, "rm /usr/local/bin/python3; systemctl restart etcd_fence")
     report = read_status(stack)
     assert ("etcd-1", "python-lost") in report.findings
-    assert [step["line"] for step in report.cluster["fix"]] == ["pulumi up"]
+    (step,) = report.cluster["fix"]
+    assert step["line"].removesuffix(f" --stack {stack.name}") == "pulumi up"
     stack.up()
 
     shell(nodes, FIRST, "rm /usr/bin/python3")
