@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from etcd_component.cli import installation, project, suggestions
+from etcd_component.model.stack_name import StackName
 
 PROGRAM: Final = "etcd-cluster"
 UNREADABLE: Final = 3
@@ -305,6 +306,6 @@ def parse(words: list[str]) -> dict[str, Any]:
 
 def _is_stack(word: str) -> bool:
     """Tell a stack of this project from a path such as out/prod, which only Pulumi can do."""
-    if word.rpartition("/")[2] not in project.stacks() or word.startswith(("/", "../")):
+    if StackName.parse(word).name not in project.stacks() or word.startswith(("/", "../")):
         return False
     return "/" not in word or project.has_stack(word)

@@ -3,6 +3,8 @@
 import shlex
 from pathlib import Path
 
+from etcd_component.model.stack_name import StackName
+
 
 def is_written(folder: Path) -> bool:
     """Tell whether the folder has such a project."""
@@ -17,7 +19,7 @@ def is_typed(folder: Path) -> bool:
 
 def command(folder: Path, stack: str) -> str:
     """Return the command that asks for the host keys of a stack; empty if it would not."""
-    file = folder / "stacks" / f"Pulumi.{stack.rpartition('/')[2]}.yaml"
+    file = folder / "stacks" / f"Pulumi.{StackName.parse(stack).name}.yaml"
     if not (stack and read(file) and is_written(folder)) or is_typed(folder):
         return ""
     return shlex.join(["etcd-cluster", "init", "--stack", stack])

@@ -18,6 +18,7 @@ import pulumi
 
 from etcd_component.model import Cluster, Login, summary_mark
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
@@ -182,7 +183,7 @@ def can_hook() -> bool:
 def stack_name() -> str:
     """Return the stack's name for a command line. Only Pulumi Cloud has real organizations."""
     organization, stack = pulumi.get_organization(), pulumi.get_stack()
-    return f"{organization}/{stack}" if organization and organization != "organization" else stack
+    return f"{organization}/{stack}" if organization and organization != NO_ORGANIZATION else stack
 
 
 def _full_stack_name() -> str:
