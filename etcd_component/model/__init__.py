@@ -5,11 +5,13 @@ from typing import Any
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
-from etcd_component.model.cluster import Cluster, Instance, Node
+from etcd_component.model.cluster import Cluster, Instance
 from etcd_component.model.defrag import Defrag
+from etcd_component.model.delivery import Delivery
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.login import Login
 from etcd_component.model.monitor import Monitor
+from etcd_component.model.node import Node
 from etcd_component.model.rbac import (
     ROOT,
     Client,
@@ -41,6 +43,7 @@ __all__ = [
     "Cluster",
     "ConfigurationError",
     "Defrag",
+    "Delivery",
     "Install",
     "Instance",
     "InvalidInventory",

@@ -1,72 +1,20 @@
-"""The cluster model: Cluster, Instance and Node, with the names and URLs derived from them.
+"""The cluster model: Cluster and Instance, with the names and URLs derived from them.
 
 `inventory` has validated every value.
 """
 
-import ipaddress
 from dataclasses import dataclass, field
 
 from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
 from etcd_component.model.etcd_keys import etcd_key
-from etcd_component.model.login import Login
+from etcd_component.model.node import Node, is_ip_address
 from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
 
 _WILDCARDS = frozenset({"0.0.0.0", "[::]"})  # noqa: S104
 """In Go, either covers IPv4 and IPv6."""
-
-
-def _is_ip(address: str) -> bool:
-    try:
-        ipaddress.ip_address(address)
-    except ValueError:
-        return False
-    return True
-
-
-@dataclass(frozen=True, slots=True)
-class Node:
-    """A machine, identified by its address."""
-
-    address: str
-    """Address for members and clients: IPv4, IPv6 (canonical, no brackets) or DNS name."""
-    login: Login
-    resource_ids: frozenset[str | None] = frozenset()
-    """Digests of the IDs of the Pulumi resources that make it; None if a preview changes one."""
-
-    @property
-    def is_ip(self) -> bool:
-        """Whether the address is an IP address, not a DNS name."""
-        return _is_ip(self.address)
-
-    @property
-    def is_ipv6(self) -> bool:
-        """Whether the address is an IPv6 address."""
-        return self.is_ip and ":" in self.address
-
-    @property
-    def url_host(self) -> str:
-        """The address for a URL: IPv6 in brackets."""
-        return f"[{self.address}]" if self.is_ipv6 else self.address
-
-    @property
-    def listen_host(self) -> str:
-        """The address that etcd binds to, for a URL.
-
-        etcd binds to IP addresses only, so 0.0.0.0 for a DNS name.
-        """
-        return self.url_host if self.is_ip else "0.0.0.0"  # noqa: S104
-
-    @property
-    def machine_keys(self) -> tuple[object, ...]:
-        """What identifies its machine: the address, and also the SSH host and port."""
-        return self.address, (self.login.host, self.login.port)
-
-    def shares_machine_with(self, other: "Node") -> bool:
-        """Whether both are the same machine: equal address, or equal SSH host and port."""
-        return any(key in other.machine_keys for key in self.machine_keys)
 
 
 @deprecated.fields(reseat="rejoin")
@@ -156,13 +104,13 @@ class Instance:
     @property
     def dns_names(self) -> tuple[str, ...]:
         """DNS names of its certificate, sorted: another order would be another certificate."""
-        names = {name for name in (self.node.address, *self.cert_names) if not _is_ip(name)}
+        names = {name for name in (self.node.address, *self.cert_names) if not is_ip_address(name)}
         return tuple(sorted({self.name, self.cluster, "localhost"} | names))
 
     @property
     def ip_addresses(self) -> tuple[str, ...]:
         """IP addresses of its certificate, sorted."""
-        addresses = set(filter(_is_ip, (self.node.address, *self.cert_names)))
+        addresses = set(filter(is_ip_address, (self.node.address, *self.cert_names)))
         return tuple(sorted({"127.0.0.1", "::1"} | addresses))
 
 

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import deprecated
-from etcd_component.model.cluster import Node
+from etcd_component.model.node import Node
 
 RUNBOOK_URL = "docs/alerts.md"
 """The page that alerts link to by default: a path in this project, which has no public address."""

@@ -5,6 +5,7 @@ from typing import Final, Literal
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX, key_range
 from etcd_component.model import deprecated
+from etcd_component.model.delivery import Delivery
 
 PermissionType = Literal["read", "write", "readwrite"]
 
@@ -92,6 +93,8 @@ class Client:
     """Those that it has besides its own, sorted."""
     login: LoginMethod = "password"
     """With `certificate`, it has no password."""
+    delivery: Delivery | None = None
+    """None without `hosts`: its files are copied by hand."""
 
     @property
     def role(self) -> Role:
