@@ -1,0 +1,76 @@
+"""What the members must not take away from clients yet, although the stack has retired it."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.access.names import Names, besides
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+_INTERIM = "+interim-"
+"""No declared name has a `+`."""
+
+
+def interim_user(user: str, number: int = 1) -> str:
+    """Return the name under which a client logs in while its own user's password changes."""
+    return f"{user}{_INTERIM}{number}"
+
+
+def lasting_user(name: str) -> str:
+    """Return the user for which an interim user stands in, and any other name as it is."""
+    return re.sub(rf"{re.escape(_INTERIM)}[0-9]+$", "", name)
+
+
+def interim_users(names: Iterable[str]) -> list[str]:
+    """Return those of the names that belong to interim users."""
+    return [name for name in names if lasting_user(name) != name]
+
+
+@dataclass(frozen=True)
+class Hold:
+    """The logins and certificates that stay valid until their successors are in use."""
+
+    users: tuple[str, ...] = ()
+    """By their names in etcd. They keep their passwords and their interim users."""
+    roles: tuple[str, ...] = ()
+    serials: tuple[str, ...] = ()
+    """In hex. They stay out of the revocation list, unless it has them already."""
+
+    @classmethod
+    def from_json(cls, values: Mapping[str, Iterable[str]]) -> Hold:
+        """Return the hold whose fields `asdict` has given. Raises KeyError, TypeError."""
+        return cls(tuple(values["users"]), tuple(values["roles"]), tuple(values["serials"]))
+
+    def keeps_user(self, name: str) -> bool:
+        """Return whether this is a held user, or the interim user of one."""
+        return lasting_user(name) in self.users
+
+    def among(self, present: Names) -> Names:
+        """Return those of the users and roles that are held."""
+        roles = (name for name in present.roles if name in self.roles)
+        return Names(tuple(filter(self.keeps_user, present.users)), tuple(roles))
+
+    def __or__(self, other: Hold) -> Hold:
+        return Hold(
+            tuple(sorted({*self.users, *other.users})),
+            tuple(sorted({*self.roles, *other.roles})),
+            tuple(sorted({*self.serials, *other.serials})),
+        )
+
+    def __sub__(self, other: Hold) -> Hold:
+        return Hold(
+            tuple(besides(self.users, other.users)),
+            tuple(besides(self.roles, other.roles)),
+            tuple(besides(self.serials, other.serials)),
+        )
+
+    def __bool__(self) -> bool:
+        return bool(self.users or self.roles or self.serials)
+
+    def __str__(self) -> str:
+        serials = f"certificate {', '.join(self.serials)}" if self.serials else ""
+        return " and ".join(filter(None, (str(Names(self.users, self.roles)), serials)))
