@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from importlib import resources
 
 from etcd_component.advice.text import Text
-from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent import agent_file, guest_file
 from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
@@ -119,7 +119,15 @@ def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
 
 def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """As `loaded`, for a script of `agent/first_contact`, which is much smaller than the agent."""
-    program = _source(module).encode()
+    return _piped(_source(module).encode(), argv, sudo=sudo)
+
+
+def guest(*, sudo: bool) -> tuple[str, bytes]:
+    """As `loaded`, for the program that visits a client's server."""
+    return _piped(guest_file.guest(), (), sudo=sudo)
+
+
+def _piped(program: bytes, argv: Sequence[str], *, sudo: bool) -> tuple[str, bytes]:
     loader = f"import sys;exec(sys.stdin.buffer.read({len(program)}))"
     return _python(loader, argv, sudo=sudo), program
 

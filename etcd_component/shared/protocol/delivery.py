@@ -1,0 +1,138 @@
+"""What a client's server is asked for, and what it reports. No report has a secret."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final, Literal
+
+from etcd_component.shared.pki import certificates
+
+Mode = Literal["look", "write", "reload"]
+LOOK: Final = "look"
+"""Change nothing."""
+WRITE: Final = "write"
+"""Put the files and settings in place, after a login with them has worked. Send no signal."""
+RELOAD: Final = "reload"
+"""As WRITE. Then reload each Patroni that reads the requested login and lacks `has_loaded_login`,
+or restart another program that `needs_restart`, if the client asks for that."""
+
+USER, PASSWORD, CERTIFICATE, TRUST, ENDPOINTS = "user", "password", "certificate", "CA", "endpoints"
+"""The parts in which settings can differ from a request. CERTIFICATE includes its key."""
+
+CA_FILE, CERTIFICATE_FILE, KEY_FILE = "ca.crt", "client.crt", "client.key"
+DIRECTORY = "/@directory@"
+"""Stands for the directory in the texts of a request, because the server chooses it."""
+RELOAD_SECONDS = 90
+"""The longest wait for one reload or restart."""
+
+
+@dataclass(frozen=True)
+class Request:
+    """What one client should have on a server. `directory` to `restart` are its delivery's."""
+
+    mode: Mode
+    cluster: str
+    client: str
+    kind: str
+    keys: str
+    """The key prefix that it may access; for vip-manager, a single key."""
+    endpoints: tuple[str, ...]
+    user: str
+    password: str = field(repr=False)
+    files: dict[str, str] = field(repr=False)
+    """Texts by file name."""
+    directory: str = ""
+    owner: str = ""
+    unit: str = ""
+    config: str = ""
+    restart: bool = False
+    former_names: tuple[str, ...] = ()
+    """The clients that this one succeeds, whose directories it takes over."""
+    tries_login: bool = True
+    """If false, a visit that changes nothing skips the login, and learns no role."""
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The settings for etcd that are found on a server, compared with the request."""
+
+    user: str = ""
+    endpoints: tuple[str, ...] = ()
+    certificate: str = ""
+    """PEM; empty if it is missing or unreadable, like `ca`."""
+    ca: str = ""
+    differs: tuple[str, ...] = ()
+    """Those of USER, PASSWORD, CERTIFICATE, TRUST and ENDPOINTS that are not as requested."""
+    login_works: bool = False
+    """Whether etcd has just accepted them from there, as their user, with rights on the keys."""
+    login_error: str = ""
+    """Why it has not; empty if no login was tried."""
+
+    @property
+    def serial(self) -> int | None:
+        """The serial number of the certificate."""
+        found = certificates.first(self.certificate)
+        return found.serial if found else None
+
+    @property
+    def end(self) -> int | None:
+        """When the certificate expires, in seconds since 1970."""
+        found = certificates.first(self.certificate)
+        return found.end if found else None
+
+
+@dataclass(frozen=True)
+class Program:
+    """A Patroni, a vip-manager or the unit of another client, as it is after the visit."""
+
+    unit: str = ""
+    """Empty if systemd does not run it."""
+    is_running: bool = False
+    config: str = ""
+    """The file or directory of its configuration."""
+    settings: Settings = Settings()
+    """What that configuration and its environment say. A running Patroni's certificate and CAs
+    are those at the paths that it was started with."""
+    problem: str = ""
+    """Why a delivery cannot give it the requested settings, with the fix."""
+    is_foreign: bool = False
+    """Whether it has another scope or DCS, and is left alone; `problem` says which."""
+    overrides: tuple[str, ...] = ()
+    """The variables, flags and files whose values beat the delivered ones."""
+    needs_restart: bool = False
+    """Whether a Patroni runs with other paths, or another program is older than its files."""
+    has_loaded_login: bool = False
+    """Whether the process is proved to have the login of `settings`, by its start or a reload."""
+    reload_is_due: bool = False
+    """Whether a delivery has left a reload, or a restart that the client asks for, to RELOAD."""
+    was_reloaded: bool = False
+    """Whether this visit has reloaded or restarted it."""
+    name: str = ""
+    """Patroni's member name."""
+    scope: str = ""
+    prefix: str = ""
+    """`/NAMESPACE/SCOPE/`, with Citus `/NAMESPACE/SCOPE/GROUP/`."""
+    role: str = ""
+    """`leader` or `replica`, by Patroni's keys; empty if it has none, or they were not read."""
+
+
+@dataclass(frozen=True)
+class Report:
+    """What one client has on a server after a visit."""
+
+    client: str
+    error: str = ""
+    """Why the request was not carried out in full, with the fix."""
+    has_answered: bool = True
+    """If false, nothing but `error` is known."""
+    directory: str = ""
+    settings: Settings = Settings()
+    """What the files in that directory say."""
+    programs: tuple[Program, ...] = ()
+    """Empty if none is installed. A client may have several Patronis on one server."""
+    outdated: tuple[str, ...] = ()
+    """The paths that WRITE would change."""
+    written: tuple[str, ...] = ()
+    """The paths that this visit has changed."""
+    notes: tuple[str, ...] = ()
+    """What else the user should know, such as that the owner does not exist yet."""
