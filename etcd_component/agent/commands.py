@@ -6,7 +6,12 @@ from functools import partial
 from pathlib import Path
 
 from etcd_component.agent.probes import data_disk
-from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
+from etcd_component.agent.rbac.options import (
+    AccessOptions,
+    AccountOptions,
+    DeclareOptions,
+    RetireOptions,
+)
 from etcd_component.agent.runtime import claim_file, formats, last_refusal, options, required_disks
 from etcd_component.agent.runtime.frame import Command, Program, Run
 from etcd_component.agent.system import locking, systemd
@@ -173,6 +178,28 @@ COMMANDS = {
         "create or update all roles and users (logins on stdin); report or --remove others",
         DeclareOptions,
         limit=600,
+    ),
+    "hold": Command(
+        "lifecycle.hold:place", "keep logins and certificates (stdin) valid during a handover"
+    ),
+    "outdated-logins": Command(
+        "rbac.handover:outdated",
+        "the users that lack their new passwords (stdin), as JSON",
+        AccountOptions,
+        locks=(),
+    ),
+    "interim-users": Command(
+        "rbac.handover:admit_interim",
+        "create interim users with the new passwords (stdin); their names, as JSON",
+        AccountOptions,
+    ),
+    "retire": Command(
+        "rbac.handover:retire",
+        "set the new passwords (stdin) of held users, and delete former users and roles",
+        RetireOptions,
+    ),
+    "release": Command(
+        "lifecycle.hold:release", "end a part of the hold (stdin), and revoke its certificates"
     ),
     "exporter": Command(
         "report.exporter", "serve node metrics (units on stdin)", options.RemovableOptions

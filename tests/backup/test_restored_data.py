@@ -8,6 +8,7 @@ import pytest
 from etcd_component.agent.etcd import snapshot_file, unapplied
 from etcd_component.agent.restore import logins, patroni, raft_index
 from etcd_component.etcd_api.errors import etcd_error
+from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.restore import database_file, patroni_keys
 from etcd_component.shared.restore.login import Login
@@ -109,7 +110,7 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
         old = Root(call).call("kv/put", leader)["header"]["revision"]
         patroni.write(Root(call), patroni_keys.changes({"/pg/leader": ""}, current))
         logins.admit(Root(call), [Login("admin", {"password": "old"}, {})])
-        carried = [*logins.of_scopes(file, current)]
+        carried = logins.in_use(file, current, Hold())
         assert [each.name for each in carried] == ["admin", "pg"]
         logins.admit(Root(call), 2 * carried)
     with serving(programs, past.parent) as call:

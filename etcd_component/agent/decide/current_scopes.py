@@ -34,7 +34,7 @@ class Reading:
     scopes: Scopes = field(default_factory=dict, repr=False)
     """A member also sends unproven ones, because only the seed knows the source."""
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
-    """The fields of a `Login` for each user that may write to a scope."""
+    """The fields of a `Login` for each user that may write to a scope, or is held."""
 
 
 class Current(NamedTuple):

@@ -19,6 +19,14 @@ def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:
     files.atomic_write(paths.etc / f"as-put.{which}", lines)
 
 
+def note_again(paths: Paths, which: str, put: Path) -> None:
+    """Save a new checksum for one file of a step, so that changes to its others still show."""
+    note, ending = paths.etc / f"as-put.{which}", f"  {put}\n"
+    lines = files.read_text(note).splitlines(keepends=True)
+    new = (files.sha256_of(put) + ending if line.endswith(ending) else line for line in lines)
+    files.atomic_write(note, "".join(new))
+
+
 def all_notes(paths: Paths) -> list[Path]:
     """The files in which steps may have saved checksums."""
     return [paths.etc / f"as-put.{step}" for step in ("config", "pigsty", "tls")]

@@ -10,9 +10,15 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import failed_join, own_files, readiness
 from etcd_component.agent.member.drift import note_as_put
-from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
+from etcd_component.agent.pki import (
+    certificate_trial,
+    expired_ca,
+    kept_certificate,
+    pigsty_paths,
+    revocation_list,
+)
 from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime import hold_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import make_user
@@ -46,11 +52,12 @@ def run(run: Run[TlsOptions]) -> None:
     files.make_directory(paths.etc)
     kept = kept_certificate.read(paths, state) if run.options.keep_certificate else {}
     run.result.kept_certificate = kept.get("server.crt", "")
+    hold_file.drop_if_outdated(paths, run.options)
     former = own_files.pki_directories(paths)
     _discard_unused(paths, former)
     new = own_files.new_pki_directory(paths)
     try:
-        _write(new, {**sections(run.stdin), **kept})
+        _write(paths, new, {**sections(run.stdin), **kept})
         _refuse_unfit(new)
         trust = Trust(files.read_text(paths.configuration), files.read_text(paths.pki / "ca.crt"))
         refuse_unsafe_logins(state, trust, trust._replace(bundle=files.read_text(new / "ca.crt")))
@@ -79,6 +86,8 @@ def run(run: Run[TlsOptions]) -> None:
         # The next steps may need a quorum, to remove a lost member or to add a new one.
         readiness.takes_part_within(instance, Client(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
+    if revoked and hold_file.read(paths).serials:
+        revoked += ", except the certificates that a handover holds"
     say(f"certificate and key are in {paths.pki}{revoked}")
 
 
@@ -111,7 +120,7 @@ def _discard_unused(paths: Paths, directories: list[Path]) -> None:
             files.discard(directory)
 
 
-def _write(new: Path, parts: Mapping[str, str]) -> None:
+def _write(paths: Paths, new: Path, parts: Mapping[str, str]) -> None:
     """Write the files from standard input. Raises Refusal if one is missing or incomplete."""
     for name in (*_REQUIRED, *_IF_SIGNED):
         part = parts.get(name, "")
@@ -129,7 +138,7 @@ def _write(new: Path, parts: Mapping[str, str]) -> None:
             "standard input has no list of revoked certificates (DER in base64) in a section `---"
             f" revoked.crl`; {_STAYS}"
         )
-    files.atomic_write(new / "revoked.crl", revoked, 0o644, SERVICE_USER, SERVICE_USER)
+    revocation_list.write(paths, new, revoked, hold_file.require(paths))
 
 
 def _refuse_unfit(new: Path) -> None:

@@ -76,3 +76,11 @@ class DeclareOptions(_Declared, AccountOptions):
         tuple[tuple[str, str], ...], "a user's role", "USER ROLE", _user_role
     ] = ()
     remove: Annotated[bool, "remove the roles and users that are not declared"] = False
+
+
+class RetireOptions(AccountOptions):
+    """The options of `retire`."""
+
+    users: Annotated[tuple[str, ...], "delete this user", "USER", _user] = ()
+    roles: Annotated[tuple[str, ...], "delete this role", "ROLE", _role] = ()
+    interims: Annotated[tuple[str, ...], "delete this user's interim users", "USER", _user] = ()

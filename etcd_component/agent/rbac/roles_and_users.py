@@ -13,7 +13,7 @@ from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member import split_brain
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime import hold_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.etcd_api.errors import (
@@ -22,6 +22,7 @@ from etcd_component.etcd_api.errors import (
     NotFound,
     WrongPassword,
 )
+from etcd_component.shared.access.hold import Hold, interim_users, lasting_user
 from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import desired, parse_permissions
 from etcd_component.shared.adoption.found import PIGSTY
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.shared.access.permissions import Permission
 
+_UNTIL = "until its client's servers have the new login"
+
 
 def declare(run: Run[DeclareOptions]) -> None:
     """Create or update all roles and users, and report or remove others. Raises Refusal.
@@ -46,47 +49,63 @@ def declare(run: Run[DeclareOptions]) -> None:
     options, session = run.options, Session.of(run)
     _check_names(options)
     logins = [_login(session.credentials, name) for name in options.users]
-    _log_in(run, session)
-    changed = 0
+    log_in(run, session)
+    changed, hold = 0, hold_file.require(run.paths)
+    held = hold.among(names_present(session)).users if hold.users else ()
     for name in options.roles:
         grants = [grant for role, grant in options.role_grants if role == name]
         changed += _update(f"role {name}", session, partial(_set_role, session, name, grants))
     for login in logins:
         name = login["name"]
         roles = [role for user, role in options.user_roles if user == name]
-        changed += _update(f"user {name}", session, partial(_set_user, session, login, roles))
+        interim = [each for each in interim_users(held) if lasting_user(each) == name]
+        for user in (name, *interim):
+            # Without a password, only the roles of an existing user change.
+            wanted = {"name": user} if user in held else login
+            changed += _update(f"user {user}", session, partial(set_user, session, wanted, roles))
+        if name in held:
+            say(f"user {name} keeps its password {_UNTIL}")
     if not changed:
         say("roles and users are up to date")
-    _find_unmanaged(run, node_state.read(run.paths), session)
+    _find_unmanaged(run, node_state.read(run.paths), session, hold)
 
 
 def drop_role(run: Run[AccountOptions]) -> None:
-    """Remove a role. Raises Refusal."""
-    session, name = Session.of(run), _declarable("role", run.options.name)
-    _log_in(run, session)
+    """Remove a role, unless it is held. Raises Refusal."""
+    session, name = Session.of(run), declarable("role", run.options.name)
+    if name in hold_file.require(run.paths).roles:
+        say(f"role {name} stays {_UNTIL}")
+        return
+    log_in(run, session)
     holders = _holders(session, name)
-    _take(session, [decide.drop_role(name)])
+    take(session, [decide.drop_role(name)])
     say(f"role {name} is removed")
     if holders:
         warn(f"role {name} was removed from: {', '.join(holders)}")
 
 
 def drop_user(run: Run[AccountOptions]) -> None:
-    """Remove a user. Raises Refusal."""
-    session, name = Session.of(run), _declarable("user", run.options.name)
-    _log_in(run, session)
-    _take(session, [decide.drop_user(name)])
+    """Remove a user, unless it is held. Raises Refusal."""
+    session, name = Session.of(run), declarable("user", run.options.name)
+    if hold_file.require(run.paths).keeps_user(name):
+        say(f"user {name} stays {_UNTIL}")
+        return
+    log_in(run, session)
+    take(session, [decide.drop_user(name)])
     say(f"user {name} is removed")
 
 
-def _find_unmanaged(run: Run[DeclareOptions], state: NodeState, session: Session) -> None:
+def _find_unmanaged(
+    run: Run[DeclareOptions], state: NodeState, session: Session, hold: Hold
+) -> None:
     options, paths = run.options, run.paths
     declared = Names(options.users, options.roles)
     present = names_present(session)
+    present = present.besides(hold.among(present))
     # A restore brings back the user of a client that has changed to a password since the backup.
     former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
     for name in former:
-        _take(session, [decide.drop_user(name)])
+        take(session, [decide.drop_user(name)])
         say(f"user {name} is removed, because its client has a password now")
     present = present.besides(Names(tuple(former), ()))
     more = decide.unmanaged(present, declared, names_of_last_update(paths), remove=options.remove)
@@ -94,7 +113,7 @@ def _find_unmanaged(run: Run[DeclareOptions], state: NodeState, session: Session
         say("no unmanaged users or roles")
     elif options.remove:
         users = [decide.drop_user(name) for name in more.users]
-        _take(session, [*users, *(decide.drop_role(name) for name in more.roles)])
+        take(session, [*users, *(decide.drop_role(name) for name in more.roles)])
         say(Text("unmanaged users lose their access, but {watches}", watches=OPEN_WATCHES))
         say(f"removed unmanaged {more}")
     else:
@@ -105,14 +124,15 @@ def _find_unmanaged(run: Run[DeclareOptions], state: NodeState, session: Session
     atomic_write(paths.desired_access, join_sections(parts))
 
 
-def _declarable(kind: str, name: str) -> str:
+def declarable(kind: str, name: str) -> str:
     """Return the name of a role or user. Raises Refusal if the stack cannot declare it."""
     if check_name(kind, name) == decide.ROOT:
         refuse(f"{kind} root is built in and cannot be declared")
     return name
 
 
-def _log_in(run: Run[AccountOptions], session: Session) -> None:
+def log_in(run: Run[AccountOptions], session: Session) -> None:
+    """Log in as root near this member. Raises Refusal if users must not change now."""
     instance = Instance.load(run.paths)
     split_brain.require_one_running(instance, "users and roles are not changed")
     session.choose_near(instance)
@@ -152,7 +172,7 @@ def _login(credentials: Credentials, name: str) -> dict[str, str]:
 def _check_names(options: DeclareOptions) -> None:
     for kind, names in (("role", options.roles), ("user", options.users)):
         for name in names:
-            _declarable(kind, name)
+            declarable(kind, name)
     for name, _ in options.role_grants:
         if name not in options.roles:
             refuse(f"--role-grant {name} needs --role {name}")
@@ -165,10 +185,10 @@ def _set_role(session: Session, name: str, grants: Iterable[Permission]) -> list
     """Create or update a role. Returns the changes."""
     answer = session.settle("auth/role/get", {"role": name}, NotFound)
     present = None if answer is None else parse_permissions(answer)
-    return _take(session, decide.role_steps(name, desired(grants), present))
+    return take(session, decide.role_steps(name, desired(grants), present))
 
 
-def _set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -> list[str]:
+def set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -> list[str]:
     """Create or update a user. Returns the changes."""
     name = login["name"]
     user = session.settle("auth/user/get", {"name": name}, NotFound)
@@ -179,21 +199,22 @@ def _set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) 
     elif user is not None and not session.token:
         # etcd checks no password while authentication is off.
         session.settle("auth/user/changepw", login)
-    elif user is not None and not _accepts_login(session, login):
+    elif user is not None and not accepts_login(session, login):
         session.settle("auth/user/changepw", login)
         changes.append("password changed")
-        if not _accepts_login(session, login):
+        if not accepts_login(session, login):
             # etcd never accepts a password for a user that was created without one.
-            _take(session, [decide.drop_user(name)])
+            take(session, [decide.drop_user(name)])
             user = None
     if user is None:
         session.settle("auth/user/add", account, AlreadyExists)
         changes.append("created")
     present = (user or {}).get("roles") or ()
-    return changes + _take(session, decide.user_steps(name, roles, present))
+    return changes + take(session, decide.user_steps(name, roles, present))
 
 
-def _take(session: Session, steps: Iterable[Step]) -> list[str]:
+def take(session: Session, steps: Iterable[Step]) -> list[str]:
+    """Take the steps, and return their changes. Raises Refusal."""
     changes = []
     for step in steps:
         session.settle(step.method, step.body, step.done_before)
@@ -201,7 +222,7 @@ def _take(session: Session, steps: Iterable[Step]) -> list[str]:
     return changes
 
 
-def _accepts_login(session: Session, login: Mapping[str, str]) -> bool:
+def accepts_login(session: Session, login: Mapping[str, str]) -> bool:
     """Whether etcd accepts a login. Raises Refusal if that cannot be checked."""
     try:
         session.retry(

@@ -37,6 +37,7 @@ from etcd_component.agent.report import adoption, exporter, services
 from etcd_component.agent.runtime import (
     claim_file,
     formats,
+    hold_file,
     install_program,
     last_refusal,
     launcher,
@@ -136,6 +137,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
         adoption=state.adoption.stage if state.adoption else "",
         configuration=without_membership(files.read_text(paths.configuration)),
         settings=files.read_text(paths.settings),
+        hold=hold_file.read(paths),
         ssh_limit=ufw.ssh_limit(),
         unit_file=files.read_text(paths.unit_file),
         ca=files.sha256_of(paths.pki / "ca.crt"),

@@ -14,7 +14,7 @@ from etcd_component.agent.decide.current_scopes import Reading
 from etcd_component.agent.etcd import unapplied
 from etcd_component.agent.fence import record
 from etcd_component.agent.restore import kept, logins
-from etcd_component.agent.runtime import node_state, restore_progress
+from etcd_component.agent.runtime import hold_file, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
@@ -92,5 +92,5 @@ def _of_data(instance: Instance, state: NodeState, member: Path) -> Reading:
         index=database.index,
         unapplied={keys.text(key): index for key, index in later.items()},
         scopes=scopes,
-        logins=[*map(asdict, logins.of_scopes(file, scopes))],
+        logins=[*map(asdict, logins.in_use(file, scopes, hold_file.read(instance.paths)))],
     )

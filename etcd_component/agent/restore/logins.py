@@ -10,6 +10,7 @@ from etcd_component.agent.decide.access import ROOT
 from etcd_component.agent.etcd import accounts
 from etcd_component.etcd_api.auth import NO_END
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound
+from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.access.permissions import parse_permissions
 from etcd_component.shared.restore.login import Login
 
@@ -21,9 +22,20 @@ if TYPE_CHECKING:
     from etcd_component.shared.access.permissions import Permission
 
 
-def of_scopes(database: Path, prefixes: Collection[str]) -> Iterator[Login]:
-    """The users with a role for these scopes, declared or not. Raises Damaged, OSError."""
-    return writers(_read(database) if prefixes else (), prefixes)
+def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[Login]:
+    """Return the users of a database that are `needed`. Raises Damaged, OSError."""
+    return needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
+
+
+def needed(logins: Collection[Login], prefixes: Collection[str], hold: Hold) -> list[Login]:
+    """Return the held users, and the others with a role for these scopes, declared or not."""
+    held = [login for login in logins if hold.keeps_user(login.name)]
+    return [*held, *writers((login for login in logins if login not in held), prefixes)]
+
+
+def former_interim_users(database: Path, hold: Hold) -> list[str]:
+    """Return the interim users of finished handovers in a backup. Raises Damaged, OSError."""
+    return [name for name in interim_users(accounts.users(database)) if not hold.keeps_user(name)]
 
 
 def _read(database: Path) -> Iterator[Login]:

@@ -13,7 +13,7 @@ from etcd_component.agent.decide import current_scopes
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import alarms, current, kept, logins, root
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import hold_file, restore_progress
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, say, warn
 from etcd_component.shared.restore import database_file, patroni_keys
@@ -70,13 +70,15 @@ def keep_current(
         ]
         chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
         changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
-        if not changes:
+        users = [Login(**each) for each in chosen.reading.logins] if chosen else []
+        users = logins.needed(users, [each.prefix for each in changes], hold_file.read(run.paths))
+        if not (changes or users):
             return
         session = session or stack.enter_context(editing)
         alarms.disarm(session, instance.name)
-        write(session, changes)
-        users = [Login(**each) for each in chosen.reading.logins] if chosen else []
-        for login in logins.writers(users, [change.prefix for change in changes]):
+        if changes:
+            write(session, changes)
+        for login in users:
             _keep_login(session, instance.name, login)
     files.synchronize_tree(scratch)
     _report(instance.name, changes, chosen)

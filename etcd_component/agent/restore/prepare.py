@@ -29,9 +29,10 @@ from etcd_component.agent.restore import (
     source,
     survivor,
 )
-from etcd_component.agent.runtime import markers, node_state, restore_progress
+from etcd_component.agent.runtime import hold_file, markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.process import run as run_program
+from etcd_component.etcd_api.errors import NotFound
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.shared.members.peer import parse_peers
@@ -155,11 +156,19 @@ def _set_logins(
     """Give root and the declared users the stack's passwords. Raises NotRestorable, Refusal."""
     programs, password = instance.paths.current / "bin", known["root"]["password"]
     root.set_password(programs, scratch, instance.name, password, run.waits.start)
-    if declared := [Login(**each) for each in known.get("logins", ())]:
+    declared = [Login(**each) for each in known.get("logins", ())]
+    database = kept.database(scratch / "member")
+    try:
+        interim = logins.former_interim_users(database, hold_file.read(run.paths))
+    except database_file.Damaged as error:
+        raise NotRestorable(str(error)) from error
+    if declared or interim:
         doing("setting the passwords of users in the restored data")
         credentials = Credentials(json.dumps({"name": "root", "password": password}))
         with root.session(instance, scratch, credentials, run.waits) as session:
             logins.admit(session, declared)
+            for name in interim:
+                session.settle("auth/user/delete", {"name": name}, NotFound)
 
 
 def _obtain(

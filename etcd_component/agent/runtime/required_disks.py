@@ -30,6 +30,7 @@ _WITHOUT_DATA = {
         "place-leader",
     ),
     *("access", "declare", "drop-role", "drop-user", "backup-first"),
+    *("hold", "outdated-logins", "interim-users", "retire", "release"),
     *("tls", "exporter", "pigsty-paths", "backup-config", "defrag-config", "backup-verify"),
 }
 """The commands that neither write to the data nor need etcd to run here. All others are refused."""

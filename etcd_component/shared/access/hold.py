@@ -42,8 +42,11 @@ class Hold:
 
     @classmethod
     def from_json(cls, values: Mapping[str, Iterable[str]]) -> Hold:
-        """Return the hold whose fields `asdict` has given. Raises KeyError, TypeError."""
-        return cls(tuple(values["users"]), tuple(values["roles"]), tuple(values["serials"]))
+        """Undo `asdict`. Raises KeyError, TypeError, ValueError."""
+        serials = tuple(values["serials"])
+        if not all(re.fullmatch("[0-9a-fA-F]+", serial) for serial in serials):
+            raise ValueError("a serial number is not in hex")
+        return cls(tuple(values["users"]), tuple(values["roles"]), serials)
 
     def keeps_user(self, name: str) -> bool:
         """Return whether this is a held user, or the interim user of one."""

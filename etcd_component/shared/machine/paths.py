@@ -137,6 +137,8 @@ class Paths:
     """Meanwhile, the new peer URLs of all members that have moved, as `name=peer-url,...`."""
     desired_access = _OfMember("declared")
     """Users and roles that the last update declared."""
+    hold = _OfMember("hold.json")
+    """The logins and certificates that stay valid until a client's handover is finished."""
     preferred_leaders = _OfMember("preferred-leaders")
     """The ID of the stack, then the names of the voters in the leader's zone; one a line."""
     settings = _OfMember("settings.yaml")

@@ -12,6 +12,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import captured, from_base64
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
     from pathlib import Path
 
 CLOCK_SECONDS = 30
@@ -198,6 +199,27 @@ def revoked(crl: bytes) -> tuple[str, ...]:
     return tuple(f"{serial:x}" for serial in sorted(serials))
 
 
+def sparing(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
+    """Return a CRL in DER without those serial numbers that the `present` one has not revoked.
+
+    The signature no longer fits then. etcd does not check it, and a node has no key to sign with.
+    """
+    if not serials:
+        return crl
+    new = {int(serial, 16) for serial in {*revoked(crl)} - {*revoked(present)}}
+    spared = new & {int(serial, 16) for serial in serials}
+    if not spared:
+        return crl
+    fields = _signed_part(crl)
+    at = max(index for index, (tag, _) in enumerate(fields) if tag == _SEQUENCE)
+    entries = _elements(fields[at][1])
+    kept = [each for each in entries if int.from_bytes(_content(each[1]), "big") not in spared]
+    # A list without entries is omitted (RFC 5280, 5.1.2.6).
+    fields[at : at + 1] = [(_SEQUENCE, _encoded(*kept))] if kept else []
+    _, *signature = _elements(_content(crl))
+    return _encoded((_SEQUENCE, _encoded((_SEQUENCE, _encoded(*fields)), *signature)))
+
+
 # ---- DER
 
 
@@ -231,6 +253,17 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
         tag, begin, at = _element(der, at)
         found.append((tag, der[begin:at]))
     return found
+
+
+def _encoded(*elements: tuple[int, bytes]) -> bytes:
+    """Undo `_elements`."""
+    parts = []
+    for tag, content in elements:
+        size = len(content)
+        digits = size.to_bytes((size.bit_length() + 7) // 8, "big")
+        length = [size] if size < _LONG else [_LONG + len(digits), *digits]
+        parts.append(bytes([tag, *length]) + content)
+    return b"".join(parts)
 
 
 def _element(der: bytes, at: int) -> tuple[int, int, int]:

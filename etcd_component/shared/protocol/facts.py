@@ -3,6 +3,7 @@
 from dataclasses import dataclass, replace
 
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.rejections import Rejection
 from etcd_component.shared.machine.dependent_units import Dependent
@@ -176,6 +177,8 @@ class Facts:
     """The optional services that are installed, by the names of their steps."""
     ssh_limit: str = ""
     """The warning of a firewall that limits the rate of SSH connections; empty without one."""
+    hold: Hold = Hold()  # noqa: RUF009 - it is frozen
+    """What it keeps valid for the handovers of clients."""
 
     @property
     def missing_disk(self) -> "Missing | None":

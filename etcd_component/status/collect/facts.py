@@ -30,6 +30,7 @@ _OPTIONAL = {
     "lost_python",
     "services",
     "ssh_limit",
+    "hold",
 }
 """Fields that the agent of an earlier release omits."""
 

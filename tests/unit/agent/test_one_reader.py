@@ -10,7 +10,7 @@ from tests.unit.source_code import PACKAGE
 AGENT = PACKAGE / "agent"
 NO_MARKERS = {
     *("settings", "configuration", "desired_access"),  # What the stack has declared.
-    "preferred_leaders",  # Declared too.
+    *("preferred_leaders", "hold"),  # Declared too.
     *("metrics", "clock_seen"),  # The exporter's caches.
     "last_refusal",  # A message for the status, on which no node decides.
     "first_owner",  # Only release 0.1 reads it.

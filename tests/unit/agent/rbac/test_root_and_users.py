@@ -78,7 +78,7 @@ def test_password_is_changed_only_if_it_differs(
     etcd = Etcd({"app": password}, {"app": ["reader"]})
     client = FakeClient(etcd)
     granted = ["role reader granted"] if is_new else []
-    assert roles_and_users._set_user(session(client), LOGIN, ["reader"]) == changes + granted
+    assert roles_and_users.set_user(session(client), LOGIN, ["reader"]) == changes + granted
     assert etcd.passwords == {"app": "right"}
     others = {"auth/authenticate", "auth/user/get", "auth/user/grant"}
     writes = [method for method in client.methods if method not in others]
@@ -100,7 +100,7 @@ def test_password_is_not_changed_if_it_cannot_be_checked() -> None:
 
     client = FakeClient(time_out)
     with pytest.raises(Refusal, match="the password of user app cannot be checked"):
-        roles_and_users._set_user(session(client), LOGIN, [])
+        roles_and_users.set_user(session(client), LOGIN, [])
     assert client.methods == ["auth/user/get", "auth/authenticate"]
 
 

@@ -1,0 +1,36 @@
+"""Commands `hold` and `release`: begin and end a hold on this member. Neither needs etcd."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.pki import revocation_list
+from etcd_component.agent.runtime import hold_file
+from etcd_component.shared.access.hold import Hold
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.values.json_object import json_object
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+
+
+def place(run: Run) -> None:
+    """Replace the member's hold by that on standard input. Raises Refusal."""
+    hold = _given(run)
+    hold_file.write(run.paths, hold, run.options)
+    say(f"this member holds {hold or 'nothing'}")
+
+
+def release(run: Run) -> None:
+    """End the part of the hold on standard input, and revoke its certificates. Raises Refusal."""
+    rest = hold_file.require(run.paths) - _given(run)
+    revocation_list.catch_up(run.paths, rest)
+    hold_file.reduce_to(run.paths, rest)
+    say(f"this member holds {rest or 'nothing'}")
+
+
+def _given(run: Run) -> Hold:
+    try:
+        return Hold.from_json(json_object(run.stdin))
+    except (KeyError, TypeError, ValueError):
+        refuse("standard input has no hold, so the present one stays")

@@ -1,0 +1,49 @@
+"""The revocation list that etcd reads: the stack's, without the certificates of a hold."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import drift
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.service import SERVICE_USER
+from etcd_component.shared.pki import certificates
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.shared.access.hold import Hold
+    from etcd_component.shared.machine.paths import Paths
+
+_IN_USE = "revoked.crl"
+_DECLARED = "declared.crl"
+"""The stack's list, which is kept only while the one in use lacks some of its entries."""
+
+
+def write(paths: Paths, directory: Path, declared: bytes, hold: Hold) -> None:
+    """Put the list into a directory of certificates. Raises Refusal."""
+    present = files.read_bytes(paths.pki / _IN_USE)
+    wanted = certificates.sparing(declared, hold.serials, present)
+    if wanted != declared:
+        _put(directory / _DECLARED, declared)
+    _put(directory / _IN_USE, wanted)
+
+
+def catch_up(paths: Paths, hold: Hold) -> None:
+    """Revoke the certificates that were spared, and that this hold lacks. Raises Refusal."""
+    kept, in_use = paths.pki / _DECLARED, paths.pki / _IN_USE
+    if not kept.exists():
+        return
+    declared = files.read_bytes(kept)
+    if not certificates.is_whole_der(declared):
+        refuse(f"{kept} is damaged, so the list in use stays. Repair this member")
+    write(paths, paths.pki, declared, hold)
+    drift.note_again(paths, "tls", in_use)
+    if files.read_bytes(in_use) == declared:
+        files.remove(kept)
+
+
+def _put(path: Path, crl: bytes) -> None:
+    if files.read_bytes(path) != crl:
+        files.atomic_write(path, crl, 0o644, SERVICE_USER, SERVICE_USER)

@@ -1,0 +1,92 @@
+"""The commands that take a client from one login to the next, without a gap.
+
+etcd has one password for each user. So the client uses an interim user, which has the new password
+already, while its own user's password changes. Standard input has root's logins, then the new ones.
+"""
+
+from __future__ import annotations
+
+import itertools
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import access as decide
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.rbac.access import names_present
+from etcd_component.agent.rbac.roles_and_users import (
+    accepts_login,
+    declarable,
+    log_in,
+    set_user,
+    take,
+)
+from etcd_component.etcd_api.errors import NotFound
+from etcd_component.shared.access.hold import interim_user, interim_users, lasting_user
+from etcd_component.shared.io.output import print_json, refuse, say
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from etcd_component.agent.rbac.options import AccountOptions, RetireOptions
+    from etcd_component.agent.runtime.frame import Run
+
+
+def outdated(run: Run[AccountOptions]) -> None:
+    """Print the users whose new password is not shown to be set. Raises Refusal."""
+    session = _session(run)
+    # etcd checks no password while authentication is off.
+    names = [
+        login["name"]
+        for login in session.credentials.others
+        if not (session.token and accepts_login(session, login))
+    ]
+    print_json({"outdated": names})
+
+
+def admit_interim(run: Run[AccountOptions]) -> None:
+    """Give each user an interim user with its roles, and print their names. Raises Refusal."""
+    session = _session(run)
+    present, names = names_present(session).users, {}
+    for login in session.credentials.others:
+        user = login["name"]
+        names[user] = _interim_name(session, login, present)
+        set_user(session, {**login, "name": names[user]}, _roles(session, user))
+    print_json({"interim": names})
+
+
+def retire(run: Run[RetireOptions]) -> None:
+    """Set the new passwords, then delete users and roles, held or not. Raises Refusal."""
+    options = run.options
+    users = [declarable("user", name) for name in options.users]
+    roles = [declarable("role", name) for name in options.roles]
+    session = _session(run)
+    for login in session.credentials.others:
+        set_user(session, login, _roles(session, login["name"]))
+    interim = interim_users(names_present(session).users)
+    users += (name for name in interim if lasting_user(name) in options.interims)
+    take(session, [*map(decide.drop_user, users), *map(decide.drop_role, roles)])
+    say("the former logins are retired")
+
+
+def _session(run: Run[AccountOptions]) -> Session:
+    session = Session.of(run)
+    log_in(run, session)
+    return session
+
+
+def _interim_name(session: Session, login: Mapping[str, str], present: Sequence[str]) -> str:
+    """Skip the interim users of earlier edits, because servers may still use their passwords."""
+    names = (interim_user(login["name"], number) for number in itertools.count(1))
+    return next(
+        name
+        for name in names
+        if name not in present
+        or not session.token
+        or accepts_login(session, {**login, "name": name})
+    )
+
+
+def _roles(session: Session, user: str) -> Sequence[str]:
+    answer = session.settle("auth/user/get", {"name": user}, NotFound)
+    if answer is None:
+        refuse(f"etcd has no user {user}; `etcd-cluster status` says how to repair that")
+    return answer.get("roles") or ()
