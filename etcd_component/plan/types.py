@@ -12,6 +12,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan.access.types import AccessPlan, ClientNeed
+from etcd_component.plan.delivery.types import DeliveryPlan
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
@@ -291,6 +292,7 @@ class ClusterPlan:
     zones: ZonesPlan
     timers: TimersPlan
     backup_first: BackupFirstPlan
+    delivery: DeliveryPlan
     operations: tuple[Request, ...] = ()
     """The table is asked about these. They follow from the fields above, like those below."""
     client_needs: tuple[ClientNeed, ...] = ()

@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from etcd_component.model import ROOT, resource_names, resource_types
+from etcd_component.state.decoding import handovers
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.access import AccessRecord
 
@@ -25,6 +26,7 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         newest = 0
     applied = _passwords(state, resource_names.authentication(cluster)).get(ROOT, "")
     declared = resource_names.declared_access(cluster)
+    generated = dict(_generated(state, cluster))
     return AccessRecord(
         prunes=declared in state.commands and state.commands[declared].result.remove,
         root_passwords=known,
@@ -32,11 +34,13 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         applied_root_password=applied,
         root_generation=_reached_generation(known, newest, applied, rollouts),
         is_root_changing=bool(applied) and known.get(newest, "") not in {"", applied},
-        generated=frozenset(_generated(state, cluster)),
+        generated=frozenset(generated),
+        generated_passwords=generated,
         given_passwords=dict(_given(state, cluster)),
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
+        handovers=handovers.read(state, cluster),
     )
 
 
@@ -70,12 +74,12 @@ def _passwords(state: LastUpdate, command: str) -> dict[str, str]:
     return dict(reversed(state.credentials(command)))
 
 
-def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[str, int]]:
+def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[tuple[str, int], str]]:
     prefix = f"{cluster}-password-"
     for name in state.names(resource_types.STASH, prefix):
         user, _, generation = name.removeprefix(prefix).rpartition("-")
         if generation.isdecimal():
-            yield user, int(generation)
+            yield (user, int(generation)), state.secret_text(resource_types.STASH, name, "output")
 
 
 def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:

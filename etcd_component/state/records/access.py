@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from etcd_component.state.records.handover import Handovers
+
 
 @dataclass(frozen=True, slots=True)
 class AccessRecord:
@@ -22,7 +24,16 @@ class AccessRecord:
     """Whether root has a new password that is recorded, but not set in etcd."""
     generated: frozenset[tuple[str, int]] = frozenset()
     """User and generation of each generated password."""
+    generated_passwords: Mapping[tuple[str, int], str] = field(default_factory=dict, repr=False)
+    """Their values."""
     given_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
     """By user, those that the last update was given."""
     applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """By user, those that an update has set in etcd, without root's."""
+    """By user, those that an update has set in etcd, without root's. A hold defers that."""
+    handovers: Handovers = field(default_factory=Handovers)
+
+    def possible_passwords(self, user: str) -> tuple[str, ...]:
+        """Return those that etcd may have for a user, beginning with the last seen to work."""
+        handover = self.handovers.of(user)
+        held = handover.passwords if handover else ()
+        return tuple(dict.fromkeys(filter(None, (*held, self.applied_passwords.get(user)))))

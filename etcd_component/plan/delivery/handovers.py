@@ -1,0 +1,106 @@
+"""What an edit retires of the clients with `hosts`, and who takes its place."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.model import Client, Cluster, Permission
+from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.plan.pki.revocations import serials_of
+from etcd_component.plan.pki.types import RevocationPlan
+from etcd_component.shared.access.hold import Hold
+from etcd_component.state.records.cluster import ClusterRecord
+
+
+def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan) -> DeliveryPlan:
+    """Add the handovers of this edit to the recorded ones, which only a release ends."""
+    clients = tuple(each for each in cluster.settings.clients if each.delivery)
+    recorded = previous.access.handovers
+    revoked = _serials(previous, revocations.labels).union(*revocations.ended.values())
+    newly_revoked = revoked - _revoked_before(previous)
+    unfinished = []
+    for former in _former_clients(previous, clients):
+        name = former.client
+        successors = tuple(each.name for each in _successors(previous, cluster, former))
+        # The servers of an unfinished handover may have either login, so no guard can judge them.
+        if not (successors or recorded.of(name) or recorded.to(name)):
+            continue
+        serials = Hold(serials=tuple(previous.pki.issued(name).serials & newly_revoked))
+        if hold := former.hold | serials | _retired_login(previous, cluster, name):
+            passwords = previous.access.possible_passwords(name) if name in hold.users else ()
+            unfinished.append(
+                replace(former, hold=hold, successors=successors, passwords=passwords)
+            )
+    handovers = Handovers(tuple(unfinished), recorded.number + bool(unfinished))
+    return DeliveryPlan(clients, handovers, frozenset(revoked & {*handovers.hold.serials}))
+
+
+def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[Handover]:
+    """Return a handover for each client that a server may use: the recorded or an empty one.
+
+    `previous.declared` lacks the clients that an interrupted update has created.
+    """
+    recorded, declared = previous.access.handovers.unfinished, previous.declared
+    known = {each.name: (each.kind, each.permission.key) for each in clients}
+    known |= {name: (each.kind, each.keys) for each in recorded for name in each.successors}
+    for name, kind in declared.get("clients", {}).items():
+        keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
+        known[name] = kind, next(keys, "")
+    empty = {name: Handover(name, kind, keys, Hold()) for name, (kind, keys) in known.items()}
+    found = empty | {each.client: each for each in recorded}
+    return [found[name] for name in sorted(found)]
+
+
+def _successors(previous: ClusterRecord, cluster: Cluster, former: Handover) -> Iterator[Client]:
+    """Yield the client itself if it stays, and otherwise those that take over its keys.
+
+    A new client may have only a part of them, as when one for a namespace is split by scope.
+    """
+    clients = cluster.settings.clients
+    if same := [each for each in clients if each.name == former.client]:
+        yield from (each for each in same if each.delivery)
+        return
+    alike = [each for each in clients if each.delivery and each.kind == former.kind]
+    established = {*previous.declared.get("clients", ())} - {*former.successors}
+    covering = [each for each in alike if former.keys.startswith(each.permission.key)]
+    new = [
+        each
+        for each in alike
+        if each.name not in established
+        and (each in covering or each.permission.key.startswith(former.keys))
+    ]
+    yield from new or covering
+
+
+def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:
+    """Return the client's users that are removed or get a password, and their removed roles."""
+    before = previous.declared.get("users", {})
+    existing = {*before, *previous.access.applied_passwords}
+    if previous.pki.issued(client).login == "certificate":
+        existing.add(client + CERT_SUFFIX)
+    users = (existing & {client, client + CERT_SUFFIX}) - {u.name for u in cluster.all_users}
+    if _gets_password(previous, cluster, client):
+        users.add(client)
+    roles = {role for user in users for role in before.get(user, [client])}
+    removable = {client, *previous.declared.get("roles", ())}
+    return Hold(tuple(users), tuple((roles & removable) - {r.name for r in cluster.all_roles}))
+
+
+def _gets_password(previous: ClusterRecord, cluster: Cluster, name: str) -> bool:
+    """Tell whether a client's password changes. Without authentication, none is in use."""
+    record = previous.access
+    client = next((each for each in cluster.settings.clients if each.user.name == name), None)
+    if client is None or name not in record.applied_passwords or previous.adoption.is_auth_off:
+        return False
+    wanted = client.password or record.generated_passwords.get((name, client.password_generation))
+    return wanted != record.applied_passwords[name]
+
+
+def _revoked_before(previous: ClusterRecord) -> set[str]:
+    lists = [{*(previous.of(name).revoked or ())} for name in previous.present]
+    installed = _serials(previous, set.intersection(*lists) if lists else ())
+    return installed.union(*previous.pki.revocations.ended.values())
+
+
+def _serials(previous: ClusterRecord, labels: Iterable[str]) -> set[str]:
+    return {serial for label in labels for serial in serials_of(previous.pki, label)}

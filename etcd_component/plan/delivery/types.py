@@ -1,0 +1,30 @@
+"""Which clients get their files from an update, and what stays valid until they use them."""
+
+from dataclasses import dataclass, field
+
+from etcd_component.model import Client
+from etcd_component.shared.access.hold import Hold
+from etcd_component.state.records.handover import Handover, Handovers
+
+__all__ = ["DeliveryPlan", "Handover", "Handovers"]
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryPlan:
+    """What an update does for the clients of a cluster after its steps."""
+
+    clients: tuple[Client, ...] = ()
+    """Those with `hosts`."""
+    handovers: Handovers = field(default_factory=Handovers)
+    """Those that the update begins, and those that an earlier one has left."""
+    revoked: frozenset[str] = frozenset()
+    """The held serial numbers that a release revokes. The others are of a reverted edit."""
+
+    @property
+    def hold(self) -> Hold:
+        """What the steps must not take away."""
+        return self.handovers.hold
+
+    def changes_password(self, client: Client) -> bool:
+        """Tell whether etcd may keep another password for a client than the declared one."""
+        return client.user.has_password and client.name in self.hold.users
