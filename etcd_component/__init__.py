@@ -22,6 +22,7 @@ if TYPE_CHECKING:
         NodeArgs,
         PermissionArgs,
         RestoreArgs,
+        ServerArgs,
         SshArgs,
         UserArgs,
     )
@@ -50,6 +51,7 @@ __all__ = [
     "PermissionArgs",
     "RestoreArgs",
     "Review",
+    "ServerArgs",
     "Settings",
     "SshArgs",
     "UserArgs",

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from dev.reference.argument_descriptions import description
-from etcd_component.inventory.arguments.table import SHAPES, Argument, Shape
+from etcd_component.inventory.arguments.table import SERVER, SHAPES, Argument, Shape
 
 _WIDTH: Final = 100
 _HEAD: Final = '''\
@@ -58,6 +58,8 @@ def _annotation(argument: Argument) -> str:
             written = re.sub(r"Sequence\[(\w+)\]", r"Sequence[Input[\1]]", written)
         return f"Input[{written}]" if argument.is_input else written
     written = f"{argument.shape.name} | {written}"
+    if argument.shape is SERVER:
+        return f"Input[Sequence[Input[{written} | str]]]"
     for container in reversed(argument.containers):
         written = f"Sequence[{written}]" if container == "list" else f"Mapping[str, {written}]"
     return written

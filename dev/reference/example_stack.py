@@ -5,6 +5,7 @@ from typing import Final
 
 from dev.reference.yaml_text import flow
 from etcd_component.inventory.building.monitor import DECLARATIONS
+from etcd_component.inventory.schema import delivery_fields
 from etcd_component.inventory.schema.declarations import Declaration, Level, Parameter, plain_text
 from etcd_component.inventory.schema.parameter_table import GROUPS
 from etcd_component.inventory.schema.value_types import BOOLEAN
@@ -55,6 +56,8 @@ def _parameter(parameter: Parameter, indent: int) -> str:
     """The default as a line that applies; without a fixed one, an example as a comment."""
     if parameter.name == "etcd_seq":
         return _line(f"{' ' * indent}etcd_seq: 3", parameter)
+    if parameter.name == "etcd_clients":
+        return _clients(parameter, f"{' ' * indent}# ")
     # With the default installation, any etcd_arch is without effect and gets a warning.
     applies = parameter.default not in (None, {}, []) and parameter.name != "etcd_arch"
     mark = "" if applies else "# "
@@ -63,6 +66,22 @@ def _parameter(parameter: Parameter, indent: int) -> str:
     if parameter.name == "etcd_version":
         value, scope = releases.recommended(), [f"recommended; the default is {value}"]
     return _line(f"{' ' * indent}{mark}{parameter.name}: {flow(value)}", parameter, *scope)
+
+
+def _clients(parameter: Parameter, start: str) -> str:
+    """Return a Patroni with every field of a delivery, and a vip-manager for `restart`."""
+    fields = {
+        each.name: _line(f"{start}    {each.name}: {flow(each.example)}", each)
+        for each in delivery_fields.FIELDS
+    }
+    restart = fields.pop("restart")
+
+    def client(name: str, kind: str) -> str:
+        return f"{start}  {name}:\n{start}    kind: {kind}\n{start}    prefix: /pg/main/\n"
+
+    patroni = client("pg-main", "patroni") + "".join(fields.values())
+    vip_manager = client("pg-vip", "vip-manager") + fields["hosts"] + restart
+    return _line(f"{start}{parameter.name}:", parameter) + patroni + vip_manager
 
 
 def _setting(setting: Declaration) -> str:

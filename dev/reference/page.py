@@ -9,13 +9,19 @@ from etcd_component.advice.terms import argument_name
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.arguments import table as argument_table
 from etcd_component.inventory.building import defrag, monitor
-from etcd_component.inventory.schema import access_fields, backup_fields, parameter_table
+from etcd_component.inventory.schema import (
+    access_fields,
+    backup_fields,
+    delivery_fields,
+    parameter_table,
+)
 from etcd_component.inventory.schema.declarations import Declaration, Parameter
 
 _ACCESS: Final = {
     "a permission": access_fields.PERMISSION_FIELDS,
     "a user": access_fields.USER_FIELDS,
     "a client": access_fields.CLIENT_FIELDS,
+    "a client with servers": delivery_fields.FIELDS,
     "a user or client": access_fields.PASSWORD_FIELDS,
 }
 _BACKUP: Final = {

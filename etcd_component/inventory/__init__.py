@@ -14,12 +14,14 @@ from typing import Any
 from etcd_component import ssh
 from etcd_component.advice.text import Text
 from etcd_component.inventory import stack_secrets
+from etcd_component.inventory.building import servers
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.building.monitor import MonitorBuilder, build_monitor
 from etcd_component.inventory.checks import (
     backup_directories,
     cross_checks,
     data_directories,
+    delivery_clashes,
     former_settings,
     metrics_addresses,
     misread_values,
@@ -74,6 +76,12 @@ class Configuration:
         if self.monitor and not self.monitor.lost:
             nodes[resource_names.MONITOR] = self.monitor.node
         return nodes
+
+    @property
+    def servers(self) -> list[Node]:
+        """The machines that get the files of clients. They may be among `nodes` too."""
+        deliveries = (each for one in self.clusters for each in one.settings.deliveries.values())
+        return [*dict.fromkeys(server for each in deliveries for server in each.servers)]
 
 
 Plan = Configuration
@@ -186,6 +194,7 @@ def build(
     """Make the clusters and the monitor, with the SSH login of each machine."""
     clusters = [build_cluster(group, settings.context, diagnostics) for group in groups]
     look_up_logins(clusters, settings.context, diagnostics)
+    servers.add_to(clusters, settings.context, diagnostics)
     monitor = None
     if settings.monitor:
         monitor = build_monitor(settings.monitor, settings.context, diagnostics)
@@ -247,6 +256,7 @@ def validate(
     if not diagnostics.errors:
         backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
         data_directories.check(clusters, monitor, diagnostics)
+        _check_deliveries(clusters, diagnostics)
         metrics_addresses.check(clusters, diagnostics)
         no_effect.check(clusters, diagnostics)
         misread_values.check(clusters, diagnostics)
@@ -254,6 +264,14 @@ def validate(
         for cluster in clusters:
             for advice in cross_checks.advice(cluster):
                 diagnostics.warn(Text("cluster {name}: {advice}", name=cluster.name, advice=advice))
+
+
+def _check_deliveries(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
+    for cluster in (each for each in clusters if each.settings.deliveries):
+        location = cluster.group.vars["etcd_clients"].location
+        diagnostics.errors += delivery_clashes.errors(
+            cluster.cluster(), _models(clusters), location
+        )
 
 
 def _models(clusters: Iterable[ClusterBuilder]) -> tuple[Cluster, ...]:

@@ -18,7 +18,7 @@ from etcd_component.inventory import init_project, values
 from etcd_component.inventory.reading import yaml_files
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, Parameter, readers
-from etcd_component.inventory.schema.parameter_table import LOGIN
+from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, Reader, age_keys, network
 from etcd_component.inventory.values.network import MAX_PORT

@@ -1,8 +1,15 @@
 """Where an update puts the files of a client that has `hosts`."""
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Self
 
 from etcd_component.model.node import Node
+
+
+def usual_directory(client: str) -> str:
+    """Return the default directory of a client's files on its servers."""
+    return f"/etc/etcd-client/{client}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,4 +30,15 @@ class Delivery:
     restart: bool = False
     """Whether the unit is restarted for new files. Never for Patroni."""
     is_complete: bool = True
-    """False while `servers` lacks those that come from Outputs."""
+    """False while some servers are not known, because they come from Outputs."""
+
+    def assuming(self, recorded: "Delivery | None") -> Self:
+        """Return it with the servers of the last update in place of those that are not known."""
+        if self.is_complete or recorded is None:
+            return self
+        former = (e for e in recorded.servers if not any(map(e.shares_machine_with, self.servers)))
+        return replace(self, servers=(*self.servers, *former))
+
+    def with_each_server(self, change: Callable[[Node], Node]) -> Self:
+        """Return it with what `change` makes of each server."""
+        return replace(self, servers=tuple(map(change, self.servers)))

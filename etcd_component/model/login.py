@@ -44,6 +44,10 @@ class Login:
     """The machine's name in those files."""
     known_machines: tuple[KnownMachine, ...] = field(default=(), compare=False, repr=False)
     """All machines of its stack, by which an unexpected host key may be recognised."""
+    other_host_keys: tuple[str, ...] = field(default=(), compare=False)
+    """Further keys that known_hosts has for the server of a client. `ssh` accepts them too."""
+    obstacle: tuple[str, ...] = ()
+    """A problem and its fix, if nothing may connect to this server of a client."""
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
         """Return its own machine under this name, or none if it has no host key."""

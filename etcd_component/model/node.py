@@ -1,7 +1,7 @@
 """A machine with its SSH login."""
 
 import ipaddress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from etcd_component.model.login import Login
 
@@ -56,3 +56,7 @@ class Node:
     def shares_machine_with(self, other: "Node") -> bool:
         """Whether both are the same machine: equal address, or equal SSH host and port."""
         return any(key in other.machine_keys for key in self.machine_keys)
+
+    def with_obstacle(self, problem: str, fix: str) -> "Node":
+        """Return the machine with a login that refuses to connect, for this reason."""
+        return replace(self, login=replace(self.login, obstacle=(problem, fix)))

@@ -126,6 +126,11 @@ def clock(cluster: str) -> str:
     return f"{cluster}-clock"
 
 
+def servers(cluster: str) -> str:
+    """Return the name of the component that records the servers of a cluster's clients."""
+    return f"{cluster}-servers"
+
+
 def safeguard(cluster: str) -> str:
     """The resource that `etcd_safeguard` protects."""
     return f"{cluster}-safeguard"

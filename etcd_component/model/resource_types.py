@@ -13,6 +13,7 @@ INSTANCE: Final = "etcd-component:index:Instance"
 MONITOR: Final = "etcd-component:index:Monitor"
 PKI: Final = "etcd-component:index:Pki"
 SAFEGUARD: Final = "etcd-component:index:Safeguard"
+SERVERS: Final = "etcd-component:index:Servers"
 
 COMMAND: Final = "command:remote:Command"
 LOCAL_COMMAND: Final = "command:local:Command"

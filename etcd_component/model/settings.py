@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
@@ -11,6 +11,7 @@ from etcd_component.model import deprecated
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.backup import Backup, Restore
 from etcd_component.model.defrag import Defrag
+from etcd_component.model.delivery import Delivery
 from etcd_component.model.etcd_keys import etcd_key
 from etcd_component.model.rbac import Client, Role, User
 
@@ -222,6 +223,16 @@ class Settings:
     def archive_file_for(self, arch: str) -> str | None:
         """The local path of the release archive for an architecture."""
         return self.archive_file and _filled(self.archive_file, self.version, arch)
+
+    @property
+    def deliveries(self) -> dict[str, Delivery]:
+        """The deliveries of the clients that have `hosts`, by their names."""
+        return {each.name: each.delivery for each in self.clients if each.delivery}
+
+    def with_deliveries(self, deliveries: Mapping[str, Delivery]) -> "Settings":
+        """Return the settings with these in place of `deliveries`."""
+        clients = (replace(each, delivery=deliveries.get(each.name)) for each in self.clients)
+        return replace(self, clients=tuple(clients))
 
 
 def _filled(template: str, version: str, arch: str) -> str:

@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh.errors import InspectionError
@@ -80,8 +81,11 @@ def prepare(
 
     The keys of an agent are offered first. `dial_seconds` is the time limit of a connection.
     A first use prefers a host key of `key_type`.
-    Raises InspectionError if `ssh` or the agent is missing.
+    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle.
     """
+    if login.obstacle:
+        problem, fix = login.obstacle
+        raise InspectionError(failure(problem, by_hand(Action.OTHER, fix)))
     if shutil.which("ssh") is None:
         raise InspectionError(failure("`ssh` is not installed on this machine"))
     hops = {_NODE: login, _BASTION: login.bastion}
@@ -143,7 +147,8 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
         "LogLevel": "ERROR",
     }
     if login.host_key:
-        _write(known_hosts, f"{alias} {login.host_key}\n")
+        keys = login.host_key, *login.other_host_keys
+        _write(known_hosts, "".join(f"{alias} {key}\n" for key in keys))
     elif login.first_use:
         options["HostKeyAlgorithms"] = ",".join(
             sorted(HOST_KEY_TYPES, key=lambda each: each != key_type)

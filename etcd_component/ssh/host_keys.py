@@ -48,6 +48,8 @@ def select(
     file: Path,
     bastion: HostConfig | None,
     init_command: str = "",
+    *,
+    may_dial: bool = True,
 ) -> str:
     """The host key to expect, as `ssh-ed25519 AAAA…`. The command provider supports only one.
 
@@ -56,9 +58,7 @@ def select(
     contacted. Raises LoginError if no supported key is known, with the advice to add one to `file`:
     with `init_command` if there is one, and otherwise by hand.
     """
-    revoked = {key.text for key in known if key.marker == "@revoked"}
-    supported = [key for key in known if key.marker is None and key.key_type in HOST_KEY_TYPES]
-    usable = {key.text: key for key in supported if key.text not in revoked}
+    usable = usable_keys(known)
     if not usable:
         problem = _why_unusable(known, host_config, known[0].file if known else file)
         fix = _init_fix(init_command) if init_command else _scan_fix(host_config, file, bastion)
@@ -66,15 +66,22 @@ def select(
             problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
         )
     key_types = {key.key_type for key in usable.values()}
-    if len(key_types) > 1 and bastion is None:
+    if len(key_types) > 1 and bastion is None and may_dial:
         offered_types = offer.host_key_types(host_config.host, host_config.port)
         key_types = key_types & offered_types or key_types
     preferred = min(key_types, key=HOST_KEY_TYPES.index)
     texts = [text for text, key in usable.items() if key.key_type == preferred]
-    if len(texts) > 1 and bastion is None:
+    if len(texts) > 1 and bastion is None and may_dial:
         offered = _scan(host_config, preferred)
         texts = [text for text in texts if text in offered] or texts
     return texts[0]
+
+
+def usable_keys(known: Sequence[KnownKey]) -> dict[str, KnownKey]:
+    """Return the keys that are supported and not revoked, by their texts."""
+    revoked = {key.text for key in known if key.marker == "@revoked"}
+    supported = [key for key in known if key.marker is None and key.key_type in HOST_KEY_TYPES]
+    return {key.text: key for key in supported if key.text not in revoked}
 
 
 def name_of(host_config: HostConfig) -> str:

@@ -88,7 +88,7 @@ class LoginSettings:
     init_command: str = ""
     """The command that asks for unknown host keys, if the project has one."""
 
-    def login(
+    def login(  # noqa: PLR0913 - one for each parameter of a login
         self,
         host: str,
         *,
@@ -99,9 +99,11 @@ class LoginSettings:
         private_key: str | None = None,
         host_key: str | None = None,
         history: History | None = None,
+        may_dial: bool = True,
     ) -> Login:
         """The login on a machine. Arguments override the stack's settings.
 
+        Without `may_dial`, it keeps all candidates among keys and host keys, and tries none.
         Raises LoginError with all findings about keys and host keys, the bastion's included.
         """
         host_config = self._host_config(host, port or self.port, user or self.user)
@@ -115,15 +117,24 @@ class LoginSettings:
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
-                expected = self._host_key(host_key, host_config, bastion_config, history)
+                expected = self._host_key(
+                    host_key, host_config, bastion_config, history, may_dial=may_dial
+                )
             if bastion_config:
                 hop = bastion_config, history.of_bastion(bastion_config)
-                bastion = self._once(hop, lambda: self._bastion_login(*hop))
+                bastion = self._once(
+                    (hop, may_dial), lambda: self._bastion_login(*hop, may_dial=may_dial)
+                )
         if findings:
             first, *more = dict.fromkeys(findings)
             raise LoginError(*first, *more)
         login = self._login(
-            host_config, candidates, expected, is_new=history.is_new, bastion=bastion
+            host_config,
+            candidates,
+            expected,
+            is_new=history.is_new,
+            bastion=bastion,
+            may_dial=may_dial,
         )
         use_sudo = self.sudo if sudo is None else sudo
         return replace(
@@ -192,15 +203,17 @@ class LoginSettings:
             raise _proxy_command_error(bastion)
         return bastion
 
-    def _bastion_login(self, bastion: HostConfig, history: History) -> Login:
+    def _bastion_login(
+        self, bastion: HostConfig, history: History, *, may_dial: bool = True
+    ) -> Login:
         """The login on the bastion. Raises LoginError."""
         file, text = None, self.bastion_private_key
         if not text and (self.bastion or not bastion.identity_files):
             own_key_file = self.bastion.private_key_file if self.bastion else None
             file, text = own_key_file or self.private_key_file, self.private_key
         candidates = self._keys(bastion, file, text)
-        expected = self._host_key(self.bastion_host_key, bastion, None, history)
-        return self._login(bastion, candidates, expected, is_new=history.is_new)
+        expected = self._host_key(self.bastion_host_key, bastion, None, history, may_dial=may_dial)
+        return self._login(bastion, candidates, expected, is_new=history.is_new, may_dial=may_dial)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
         """The configured key, else those that `ssh` would try."""
@@ -224,6 +237,8 @@ class LoginSettings:
         host_config: HostConfig,
         bastion: HostConfig | None,
         history: History,
+        *,
+        may_dial: bool,
     ) -> _Expected:
         if given or not self.check_host_keys:
             return given or None, ()
@@ -233,7 +248,10 @@ class LoginSettings:
         may_learn = self.trust_on_first_use and history.is_complete
         if not known and (may_learn or (history.has_moved and history.host_key)):
             return history.host_key, ()
-        return host_keys.select(host_config, known, files[0], bastion, self.init_command), known
+        chosen = host_keys.select(
+            host_config, known, files[0], bastion, self.init_command, may_dial=may_dial
+        )
+        return chosen, known
 
     def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""
@@ -249,6 +267,7 @@ class LoginSettings:
         expected: _Expected,
         *,
         is_new: bool,
+        may_dial: bool,
         bastion: Login | None = None,
     ) -> Login:
         """The login with the key that the machine accepts. Tries them only if that is in doubt."""
@@ -271,6 +290,9 @@ class LoginSettings:
         files = tuple(dict.fromkeys(str(key.file) for key in known if key.text == host_key))
         name = host_keys.name_of(host_config) if files else ""
         login = replace(first, alternatives=tuple(others), known_in=files, known_as=name)
+        if not may_dial:
+            usable = host_keys.usable_keys(known)
+            return replace(login, other_host_keys=tuple(key for key in usable if key != host_key))
         may_boot = is_new and self.boot_seconds
         if (others or candidates[0].certificate or candidates[0].if_refused) and not may_boot:
             return trial.accepted_login(login, candidates)

@@ -12,6 +12,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.inventory import Configuration, look_up_logins, validate
 from etcd_component.inventory.arguments import unread_settings
 from etcd_component.inventory.arguments.assumptions import Assumptions
+from etcd_component.inventory.arguments.servers import with_servers
 from etcd_component.inventory.arguments.table import (
     BASTION_KEYS,
     CLUSTER,
@@ -24,6 +25,7 @@ from etcd_component.inventory.arguments.table import (
 from etcd_component.inventory.arguments.tree import UNKNOWN, TreeReader
 from etcd_component.inventory.building.builder import ClusterBuilder, build_cluster
 from etcd_component.inventory.building.monitor import FIELDS, build_monitor
+from etcd_component.inventory.building.servers import hosts_of
 from etcd_component.inventory.checks import no_effect
 from etcd_component.inventory.reading.groups import Group, Host
 from etcd_component.inventory.schema.declarations import Declaration
@@ -31,13 +33,15 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import (
     KEYS,
     SITE_FILE,
+    BuildContext,
     GetSetting,
     StackSettings,
     parse_settings,
 )
 from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.network import address
-from etcd_component.model import Cluster, Monitor, resource_names
+from etcd_component.inventory.values.rbac import entry_name
+from etcd_component.model import Cluster, Delivery, InvalidInventory, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
 from etcd_component.state.records.stack import StackRecord
 
@@ -85,11 +89,36 @@ def load_arguments(
     cluster = build_cluster(group, context, load.shared)
     cluster.settings = assumed.restore_secrets(name, cluster.settings)
     _log_in(load, cluster, nodes)
+    _add_servers(load, cluster)
     if nodes:
         validate([cluster], None, load.shared)
     if nodes and not (load.own.errors or load.shared.errors):
         no_effect.check_settings(load.settings, [cluster], load.shared)
     return load.configuration(clusters=(cluster.cluster(),))
+
+
+def load_servers(
+    cluster: Cluster, values: Any, environ: Mapping[str, str], *, previous: StackRecord
+) -> tuple[dict[str, Delivery], list[str]]:
+    """Return a cluster's deliveries once `values` has the Outputs in `hosts`, and warnings.
+
+    The update is under way by then, so an invalid server is left out with a warning.
+    """
+    load, found = _Load(CLUSTER, values, environ, previous, offline=False), Diagnostics()
+    deliveries = cluster.settings.deliveries
+    for key, client in load.values["clients"].items():
+        name = entry_name(key)
+        if name in deliveries and not deliveries[name].is_complete:
+            hosts = Located(client["hosts"], f"clients.{key}.hosts")
+            if not hosts.value:
+                found.warn(f"{hosts.location} is empty, so no server gets this client's files")
+            deliveries[name] = with_servers(
+                deliveries[name], hosts, cluster.instances, load.server_context, found
+            )
+    left_out = (
+        "a server gets no files: " + str(each) for each in InvalidInventory(found.errors).errors
+    )
+    return deliveries, [render(each, Terms.ARGUMENTS) for each in (*left_out, *found.warnings)]
 
 
 def load_monitor(
@@ -185,6 +214,12 @@ class _Load:
         }
         return parse_settings(given.get, environ, self.shared, _BOOT_SECONDS, **context)
 
+    @property
+    def server_context(self) -> BuildContext:
+        """The context for servers, which looks up no login while a part of `ssh` is unknown."""
+        is_known = not any(place.startswith("ssh") for place in self._tree.unknown)
+        return replace(self.context, is_valid=self.context.is_valid and is_known)
+
     def report_empty(self) -> None:
         """Report the entries that are None. Released programs may leave entries out that way."""
         for place in self._tree.empty:
@@ -247,6 +282,14 @@ def _log_in(load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[st
     look_up_logins([cluster], load.context, found)
     for error in found.errors:
         load.shared.error(error.location.removesuffix(".address"), error.problem, error.fix)
+
+
+def _add_servers(load: _Load, cluster: ClusterBuilder) -> None:
+    members, deliveries = cluster.cluster().instances, cluster.settings.deliveries
+    for name, hosts in hosts_of(cluster):
+        known = with_servers(deliveries[name], hosts, members, load.server_context, load.shared)
+        deliveries[name] = known.assuming(cluster.previous.deliveries.get(name))
+    cluster.settings = cluster.settings.with_deliveries(deliveries)
 
 
 def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from typing import Any, Final, Literal
 
 from etcd_component.advice.terms import argument_name
 from etcd_component.inventory.building import defrag, monitor
-from etcd_component.inventory.schema import access_fields, backup_fields
+from etcd_component.inventory.schema import access_fields, backup_fields, delivery_fields
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -149,11 +149,20 @@ PERMISSION: Final = _shape(
     required="permission",
 )
 USER: Final = _shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
+SERVER: Final = _shape(
+    "ServerArgs",
+    "A server of a client, with a login of its own.",
+    (*delivery_fields.SERVER_FIELDS, *MACHINE_KEYS),
+    required="address",
+    inputs=f"address|{LOGIN}",
+)
 CLIENT: Final = _shape(
     "ClientArgs",
     "A program that uses etcd. It gets a role, a user, a certificate and usually a password.",
     access_fields.OF_CLIENT,
     required="kind",
+    inputs="hosts",
+    nested={"hosts": (SERVER, "list")},
 )
 TARGET: Final = _shape(
     "BackupTargetArgs",

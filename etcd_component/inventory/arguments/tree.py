@@ -11,13 +11,14 @@ from etcd_component.inventory.arguments.table import (
     CLUSTER,
     MONITOR,
     NODE,
+    SERVER,
     SSH,
     Argument,
     Container,
     Shape,
 )
 from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
-from etcd_component.inventory.values import Verbatim, kind
+from etcd_component.inventory.values import Verbatim, as_list, kind
 from etcd_component.model.errors import Diagnostics, shown_key
 from etcd_component.model.suggestions import closest
 
@@ -66,7 +67,7 @@ class TreeReader:
                 result[key] = value
             elif value is not None:
                 result[argument.name] = self._argument(argument, value, here)
-            elif self.offline and argument.is_input:
+            elif self.offline and argument.is_input and argument.shape is not SERVER:
                 result[argument.name] = UNKNOWN
         for name, argument in shape.arguments.items():
             if is_own and argument.is_required and name not in result:
@@ -75,6 +76,8 @@ class TreeReader:
         return result
 
     def _argument(self, argument: Argument, value: Any, place: str) -> Any:
+        if argument.shape is SERVER:
+            return self._servers(value, place)
         if value is UNKNOWN and argument.is_input:
             self.unknown.append(place)
             return value
@@ -86,6 +89,19 @@ class TreeReader:
         if argument.shape:
             return self._entries(argument.shape, argument.containers, value, place)
         return self._plain(value, place)
+
+    def _servers(self, hosts: Any, place: str) -> list[Any]:
+        """Return a client's `hosts` as a list, with UNKNOWN for each that is not wholly known.
+
+        These do not count as `unknown`, because nothing of the cluster depends on them.
+        """
+
+        def read(item: Any, here: str) -> Any:
+            parts = item.values() if isinstance(item, Mapping) else [item]
+            return UNKNOWN if UNKNOWN in parts else self._plain(item, here)
+
+        items = as_list(hosts) if isinstance(hosts, str | list | tuple) else [hosts]
+        return [read(item, f"{place}[{index}]") for index, item in enumerate(items)]
 
     def _entries(
         self, shape: Shape, containers: tuple[Container, ...], value: Any, place: str

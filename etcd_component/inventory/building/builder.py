@@ -22,7 +22,7 @@ from etcd_component.inventory.reading.groups import Group, Host
 from etcd_component.inventory.reading.variables import Vars, agree, report_unusable
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.declarations import Level
-from etcd_component.inventory.schema.parameter_table import LOGIN
+from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import PARAMETERS, level_of
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import plain

@@ -6,20 +6,27 @@ from typing import Any, Final
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
-from etcd_component.inventory.schema import access_fields
+from etcd_component.inventory.schema import access_fields, delivery_fields
 from etcd_component.inventory.schema.entries import pop_required, read_fields
 from etcd_component.inventory.values import Located, means, rbac
-from etcd_component.model import ROOT, Client, Kind, Permission
+from etcd_component.model import ROOT, Client, Delivery, Kind, Permission
+from etcd_component.model.delivery import usual_directory
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import NO_KEYS, PermissionType
 from etcd_component.model.settings import PREPARE
+from etcd_component.model.words import join_words
+from etcd_component.shared.machine.paths import overlap
 
 _PREFIX_FIX: Final[Mapping[Kind, str]] = {
     "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
     "vip-manager": "set it to the prefix of its Patroni, such as prefix: /pg/main/",
     "generic": "set it to the prefix of its keys, such as prefix: /app/, or give it roles",
 }
-_KIND_OF_FIELD: Final[Mapping[str, Kind]] = {"key": "vip-manager", "permission": "generic"}
+_KIND_OF_FIELD: Final[Mapping[str, Kind]] = {
+    "key": "vip-manager",
+    "permission": "generic",
+    "config": "patroni",
+}
 """Fields that only one kind of client has."""
 _OF_PATRONI: Final = ("patroni", "vip-manager")
 _PATRONI_FIELDS: Final = tuple(
@@ -73,7 +80,38 @@ def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client
             "raise cert_generation above the revoked ones, such as to"
             f" {max(fields['revoked']) + 1}",
         )
-    return Client(name, kind, permission, **fields)
+    delivery = _delivery(name, kind, located, fields)
+    return Client(name, kind, permission, delivery=delivery, **fields)
+
+
+def _delivery(name: str, kind: Kind, located: Located, fields: dict[str, Any]) -> Delivery | None:
+    """Return the delivery, still without its servers. Removes its fields from `fields`."""
+    written = [each.name for each in delivery_fields.FIELDS if each.name in located.value]
+    if not written:
+        return None
+    if "hosts" not in written:
+        raise InvalidValue(
+            f"it has {join_words(written)}, but no hosts",
+            f"list the servers that get its files in hosts, or delete {join_words(written)}",
+        )
+    if not fields.keys() >= {*written}:
+        raise AlreadyReportedError
+    del fields["hosts"]
+    delivery = Delivery(**{field: fields.pop(field) for field in written if field in fields})
+    if delivery.restart and kind == "patroni":
+        raise InvalidValue(
+            "an update never restarts Patroni, because that would stop PostgreSQL",
+            "delete the field restart; Patroni is reloaded when it needs that",
+        )
+    if delivery.restart and kind != "vip-manager" and not delivery.unit:
+        raise InvalidValue("it has restart, but no unit", "set unit to the service to restart")
+    directory = delivery.directory or usual_directory(name)
+    if delivery.config and overlap(directory, delivery.config):
+        raise InvalidValue(
+            f"its config is in {directory}, whose files an update replaces",
+            "name Patroni's own file as config, and keep directory apart from it",
+        )
+    return delivery
 
 
 def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:

@@ -11,7 +11,7 @@ from etcd_component import ssh
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, readers, with_defaults
-from etcd_component.inventory.schema.parameter_table import LOGIN
+from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import ANSIBLE_ALIASES, IGNORED
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located, Reader, network, quantities, shown

@@ -17,7 +17,7 @@ from etcd_component.model.errors import ConfigurationError, Diagnostics, shown_k
 
 ALL: Final = "all"
 UNGROUPED: Final = "ungrouped"
-_WITH_PORT: Final = re.compile(r"((?:[^:\[\]]|\[[^]]*\])+):([0-9]{1,5})")
+WITH_PORT: Final = re.compile(r"((?:[^:\[\]]|\[[^]]*\])+):([0-9]{1,5})")
 _SHOWN_GROUPS: Final = 8
 
 _Rank = tuple[int, int, str]
@@ -53,6 +53,7 @@ class GraphNode:
     """The location of each."""
     parents: list["GraphNode"] = field(default_factory=list, repr=False)
     depth: int = 0
+    rank: _Rank = (0, 1, "")
     ranked: _Ranked = field(default_factory=dict)
     """Its variables, and those of all groups above it."""
 
@@ -126,7 +127,7 @@ class Graph:
         keys, position = [key], next(self._positions)
         # The key of an instance is its address, which refuses a port or a range.
         if "etcd_seq" not in vars_:
-            if match := _WITH_PORT.fullmatch(str(key)):
+            if match := WITH_PORT.fullmatch(str(key)):
                 key = match[1]
                 vars_.setdefault("ansible_port", Located(match[2], location))
             if vars_ and not host_ranges.count(key):
@@ -193,7 +194,7 @@ class Graph:
             if node.name != ALL and not node.parents:
                 node.parents.append(self.nodes[ALL])
             node.depth = max((parent.depth + 1 for parent in node.parents), default=0)
-            rank = node.depth, self._priority(node), node.name
+            rank = node.rank = node.depth, self._priority(node), node.name
             node.ranked = _strongest(node.parents)
             for is_file, vars_ in ((False, node.vars), (True, node.file_vars)):
                 node.ranked |= {(is_file, name): (rank, each) for name, each in vars_.items()}
@@ -249,6 +250,14 @@ class Graph:
         """The groups that a host is directly in, if these list it."""
         direct = [node for node in listing if node.name not in {ALL, UNGROUPED}]
         return direct or [self.nodes[UNGROUPED]]
+
+    def with_hosts_below(self, top: GraphNode) -> list[GraphNode]:
+        """Return a group and all groups below it, as far as they list hosts."""
+        below = {top}
+        for node in self.nodes.values():
+            if not below.isdisjoint(node.parents):
+                below.add(node)
+        return [node for node in self.nodes.values() if node in below and node.hosts]
 
     def vars_of(self, nodes: Iterable[GraphNode]) -> dict[str, Located]:
         """The variables of groups and those above them. Any of `group_vars` overrides the rest."""

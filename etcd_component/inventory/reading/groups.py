@@ -9,6 +9,7 @@ from typing import Any
 
 from etcd_component.inventory.reading import limits, variables
 from etcd_component.inventory.reading.group_graph import ALL, UNGROUPED, Graph, GraphNode, Line
+from etcd_component.inventory.reading.other_hosts import OtherHosts
 from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFolders
 from etcd_component.inventory.schema import former_variables, parameters
@@ -41,6 +42,8 @@ class Group:
     vars: Vars
     own: frozenset[str] = frozenset()
     """The locations of the variables that it does not inherit."""
+    others: OtherHosts | None = field(default=None, repr=False, compare=False)
+    """The rest of its inventory; None for arguments."""
 
 
 def read_groups(
@@ -62,7 +65,7 @@ def read_groups(
     if not (groups := _Clusters(graph, folders, diagnostics).groups()):
         problem = "no host has an etcd_seq, so there is no cluster"
         diagnostics.error(source or "etcd:inventory", problem, _how_to_begin(graph))
-    return groups
+    return [replace(group, others=OtherHosts(graph, folders)) for group in groups]
 
 
 def _how_to_begin(graph: Graph) -> str:
@@ -70,7 +73,7 @@ def _how_to_begin(graph: Graph) -> str:
     named = (name for name in graph.nodes if "etcd" in name.lower())
     for name in sorted(named, key=lambda name: (name not in {"etcd", "etcd_cluster"}, name)):
         top = graph.nodes[name]
-        if not (groups := [top] if top.hosts else _with_hosts_below(top, graph)):
+        if not (groups := [top] if top.hosts else graph.with_hosts_below(top)):
             continue
         example = f"such as `{next(iter(groups[0].hosts))}: {{etcd_seq: 1}}`"
         if groups[1:]:
@@ -84,14 +87,6 @@ def _how_to_begin(graph: Graph) -> str:
         "add a cluster, such as `etcd: {hosts: {10.10.10.10: {etcd_seq: 1}},"
         " vars: {etcd_cluster: etcd}}`"
     )
-
-
-def _with_hosts_below(top: GraphNode, graph: Graph) -> list[GraphNode]:
-    below = {top}
-    for node in graph.nodes.values():
-        if not below.isdisjoint(node.parents):
-            below.add(node)
-    return [node for node in graph.nodes.values() if node in below and node.hosts]
 
 
 class _Clusters:

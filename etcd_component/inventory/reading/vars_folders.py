@@ -197,11 +197,15 @@ class VarsFolders:
         example = "one `name: value` a line"
         return yaml_files.parse_mapping(path, content, example, self._budget, variables.is_foreign)
 
-    def report(self, used: set[tuple[str, str]]) -> None:
-        """Warn of what was not read. `used` has folder and name of what applies to an instance."""
+    def warn_of_unread(self, used: set[tuple[str, str]]) -> None:
+        """Warn of what `vars_of` has skipped for these folders and names."""
         for key in used & self._unread.keys():
             for message in self._unread[key]:
                 self._diagnostics.warn(message)
+
+    def report(self, used: set[tuple[str, str]]) -> None:
+        """Warn of what was not read. `used` has folder and name of what applies to an instance."""
+        self.warn_of_unread(used)
         # `warn_of_others` has named the folders of the project's directory.
         for directory in sorted({*self._others} - {Path.cwd()}):
             with suppress(InvalidInventory):

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Any, Final, get_args
 
+from etcd_component.inventory.schema import delivery_fields
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, with_defaults
 from etcd_component.inventory.schema.value_types import choice, integer
@@ -102,7 +103,7 @@ CLIENT_FIELDS: Final = with_defaults(
 )
 
 OF_USER: Final = (*USER_FIELDS, *PASSWORD_FIELDS)
-OF_CLIENT: Final = (*CLIENT_FIELDS, *PASSWORD_FIELDS)
+OF_CLIENT: Final = (*CLIENT_FIELDS, *PASSWORD_FIELDS, *delivery_fields.FIELDS)
 
 
 def object_schema(
@@ -125,4 +126,6 @@ _PERMISSION: Final = object_schema(
 )
 ROLE_SCHEMA: Final = {"anyOf": [{"type": "array", "items": _PERMISSION}, _PERMISSION]}
 USER_SCHEMA: Final = object_schema(OF_USER, ["roles"])
-CLIENT_SCHEMA: Final = object_schema(OF_CLIENT, ["kind"])
+CLIENT_SCHEMA: Final = object_schema(
+    OF_CLIENT, ["kind"], dependencies={each.name: ["hosts"] for each in delivery_fields.FIELDS[1:]}
+)

@@ -11,6 +11,7 @@ from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Effect, Level, Parameter, with_defaults
+from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.value_types import (
     choice,
     integer,
@@ -526,54 +527,6 @@ _REMOVAL: Final = (
         types.BOOLEAN,
         "Delete etcd's programs with the instance.",
         example=True,
-    ),
-)
-
-LOGIN: Final = (
-    Parameter(
-        "ansible_host",
-        types.SSH_HOST,
-        "Address for SSH, if it is not the member's.",
-        unset="the host's key",
-        example="192.0.2.10",
-        level=_HOST,
-        in_model="host",
-    ),
-    Parameter(
-        "ansible_port",
-        types.PORT,
-        "Port of SSH.",
-        unset="`sshPort`",
-        example=2222,
-        level=_BOTH,
-        in_model="port",
-    ),
-    Parameter(
-        "ansible_user",
-        types.USER_NAME,
-        "Login name.",
-        unset="`sshUser`",
-        example="admin",
-        level=_BOTH,
-        in_model="user",
-    ),
-    Parameter(
-        "ansible_become",
-        types.BOOLEAN,
-        "Run commands with sudo.",
-        unset="`sshSudo`",
-        example=True,
-        level=_BOTH,
-        in_model="sudo",
-    ),
-    Parameter(
-        "ansible_ssh_private_key_file",
-        types.PATH,
-        "Path of the private key.",
-        unset="`sshPrivateKeyFile`",
-        example="~/.ssh/id_ed25519",
-        level=_BOTH,
-        in_model="private_key_file",
     ),
 )
 

@@ -12,6 +12,7 @@ from etcd_component.inventory.values import (
     fitting,
     is_switch,
     items,
+    kind,
     not_from_date,
     short,
     shown,
@@ -131,6 +132,15 @@ def ssh_host(value: Any) -> str:
     is_alias = isinstance(value, str) and re.fullmatch(r"\s*[A-Za-z0-9_.-]*[A-Za-z0-9_]\s*", value)
     canonical = address(value.replace("_", "x") if is_alias else value)
     return value.strip() if is_alias else canonical
+
+
+def server(value: Any) -> str:
+    """Read the server of a client, as `ssh_host` does."""
+    if not isinstance(value, str):
+        raise InvalidValue(f"it is {kind(value)}, not an address", "write one address in quotes")
+    if may_hold_login(value):
+        raise InvalidValue("it has an @", Text("write the address alone, and set {ansible_user}"))
+    return ssh_host(value)
 
 
 def listen_address(value: Any) -> str:

@@ -142,6 +142,28 @@ class UserArgs:
 
 
 @dataclass(kw_only=True)
+class ServerArgs:
+    """A server of a client, with a login of its own."""
+
+    address: Input[str]
+    """Address of the server."""
+    ssh_host: Input[str] | None = None
+    """Address for SSH, if it is another. Default: the machine's address."""
+    ssh_port: Input[int] | None = None
+    """Port of SSH. Default: ssh.port."""
+    ssh_user: Input[str] | None = None
+    """Login name. Default: ssh.user."""
+    ssh_sudo: Input[bool] | None = None
+    """Run commands with sudo. Default: ssh.sudo."""
+    ssh_private_key_file: Input[str] | None = None
+    """Path of the private key. Default: ssh.private_key_file."""
+    host_key: Input[str] | None = None
+    """Public host key of the machine, Ed25519 or ECDSA. Default: the one in known_hosts."""
+    ssh_private_key: Input[str] | None = field(default=None, repr=False)
+    """Private key for the login on the machine. Default: ssh.private_key."""
+
+
+@dataclass(kw_only=True)
 class ClientArgs:
     """A program that uses etcd. It gets a role, a user, a certificate and usually a password."""
 
@@ -172,6 +194,25 @@ class ClientArgs:
     text, at most 72 bytes. Default: generated, 32 characters."""
     password_generation: int | None = None
     """Raise it to generate another password. Default: 1."""
+    hosts: Input[Sequence[Input[ServerArgs | Mapping[str, Any] | str]]] | None = field(
+        default=None, repr=False
+    )
+    """Servers to which each update delivers the client's files. See etcd-cluster help
+    inventory/servers-of-a-client. Default: you copy the files."""
+    directory: str | None = None
+    """Directory of the files on the servers, for this client alone. Default: the one in use, else
+    /etc/etcd-client/NAME."""
+    owner: str | None = None
+    """User that owns the files on the servers. Default: the one in use, else the usual one of its
+    kind."""
+    unit: str | None = None
+    """The systemd unit of the program. Default: the one in use, else the usual one of its kind."""
+    config: str | None = None
+    """Only for patroni: its configuration file, if it reads a single one. An update changes only
+    the connection in its etcd3 section."""
+    restart: bool | None = None
+    """Not for patroni: restart the unit when it gets new files. vip-manager then drops its address
+    for a moment. Default: False."""
 
 
 @dataclass(kw_only=True)

@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import Instance, releases
+from etcd_component.model import Delivery, Instance, releases
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
 from etcd_component.shared.operations.operations import Operation, Situation
@@ -59,6 +59,8 @@ class ClusterRecord:
     """Whether `left_behind` is complete. Releases up to 0.4 did not record it."""
     declared: Mapping[str, Any] = field(default_factory=dict)
     """The `cluster_document` of the last update, to compare with today's; may be empty."""
+    deliveries: Mapping[str, Delivery] = field(default_factory=dict, repr=False)
+    """Those of the clients with `hosts`, by name; empty if they cannot be decrypted."""
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The settings of `render.backup`, keys included; empty without backups."""

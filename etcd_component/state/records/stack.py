@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Final, Self
 
-from etcd_component.model import Instance, Login, resource_names
+from etcd_component.model import Instance, Login, Node, resource_names
 from etcd_component.model.login import KnownMachine
 from etcd_component.ssh.login_settings import History
 from etcd_component.state.records.cluster import ClusterRecord
@@ -122,6 +122,23 @@ class StackRecord:
             host_key=next((login.host_key for login in logins if login and login.host_key), None),
             has_moved=has_moved,
             bastions=tuple(login.bastion for login in everywhere if login and login.bastion),
+        )
+
+    @cached_property
+    def servers(self) -> tuple[Node, ...]:
+        """The servers of all clients."""
+        deliveries = (each for one in self.clusters.values() for each in one.deliveries.values())
+        return tuple(dict.fromkeys(server for each in deliveries for server in each.servers))
+
+    def server_history(self, address: str) -> History:
+        """Return what is known of a client's server, which may be or have been a member too."""
+        history = self.history(address)
+        pinned = (each.login.host_key for each in self.servers if each.address == address)
+        bastions = filter(None, (each.login.bastion for each in self.servers))
+        return replace(
+            history,
+            host_key=history.host_key or next(filter(None, pinned), None),
+            bastions=(*history.bastions, *bastions),
         )
 
 

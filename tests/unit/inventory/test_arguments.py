@@ -314,6 +314,9 @@ AROUND = {
     "PermissionArgs": lambda part: {"roles": {"a": [part]}},
     "UserArgs": lambda part: {"users": {"a": part}},
     "ClientArgs": lambda part: {"clients": {"a": {"kind": "generic", "prefix": "/a/", **part}}},
+    "ServerArgs": lambda part: {
+        "clients": {"a": {"kind": "generic", "prefix": "/a/", "hosts": [{"address": "a", **part}]}}
+    },
     "BackupArgs": lambda part: {"backup": part},
     "BackupTargetArgs": lambda part: {"backup": {"targets": {"a": {"kind": "s3", **part}}}},
     "DefragArgs": lambda part: {"defrag": part},

@@ -1,0 +1,155 @@
+"""The spellings of a client's `hosts`: addresses, ranges, groups, and entries with a login."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from etcd_component.advice.text import Text, parameter
+from etcd_component.inventory import values
+from etcd_component.inventory.reading import host_ranges
+from etcd_component.inventory.reading.group_graph import WITH_PORT
+from etcd_component.inventory.reading.groups import Group
+from etcd_component.inventory.reading.other_hosts import OtherHosts
+from etcd_component.inventory.reading.variables import Vars
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.entries import read_fields
+from etcd_component.inventory.schema.login_fields import LOGIN
+from etcd_component.inventory.values import Located, network, shown
+from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.model.suggestions import hint
+
+MAX_SERVERS: Final = 1000
+"""Of one client."""
+
+
+@dataclass(frozen=True, slots=True)
+class ServerEntry:
+    """A server before its login is looked up."""
+
+    location: str
+    host: str
+    """As written, because an alias in `~/.ssh/config` may have capitals."""
+    options: Mapping[str, Any] = field(repr=False)
+    """Arguments of `LoginSettings.login`."""
+    has_own_login: bool = False
+    """Whether `hosts` itself says how to log in."""
+
+    @property
+    def address(self) -> str:
+        """The host in canonical form."""
+        return self.host.lower()
+
+
+def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerEntry]:
+    """Return the valid entries of a client of the cluster `group`; the others are reported."""
+    others = group.others
+    assert others
+    listed: list[ServerEntry] = []
+    grouped: dict[str, ServerEntry] = {}
+    errors = len(diagnostics.errors)
+
+    def entry(location: str, key: Any, own: Mapping[str, Any]) -> ServerEntry:
+        host = network.server(key)
+        vars_ = others.vars_of(str(key)) if others.has_host(str(key)) else group.vars
+        return ServerEntry(location, host, _options(vars_, own, diagnostics), bool(own))
+
+    for item in _items(hosts):
+        with diagnostics.at(item.location):
+            key, own = _key_and_login(item, diagnostics)
+            if others.is_group(key):
+                for host, location in others.hosts_of(key).items():
+                    with diagnostics.at(location):
+                        grouped[host.lower()] = entry(location, host, own)
+            else:
+                if isinstance(hosts.value, str):
+                    _refuse_unknown_group(key, others)
+                _check_count(host_ranges.count(key))
+                listed += [entry(item.location, each, own) for each in host_ranges.expanded(key)]
+        if len(listed) > MAX_SERVERS:
+            break
+    # Groups may overlap, and an entry may give one of their hosts another login.
+    named = {each.address for each in listed}
+    listed += [each for each in grouped.values() if each.address not in named]
+    with diagnostics.at(hosts.location):
+        if not listed and len(diagnostics.errors) == errors:
+            raise InvalidValue("its group has no hosts", "add the servers to it, or name another")
+        _check_count(len(listed))
+        return listed
+    return []
+
+
+def _check_count(count: int) -> None:
+    if count > MAX_SERVERS:
+        problem = f"it has more than {MAX_SERVERS} servers"
+        raise InvalidValue(problem, "list only those that run this client")
+
+
+def _items(hosts: Located) -> Iterator[Located]:
+    if not isinstance(hosts.value, Mapping):
+        for number, item in enumerate(values.as_list(hosts.value), 1):
+            index = f"[{number}]" if values.is_list(hosts.value) else ""
+            yield Located(item, hosts.location + index)
+    elif "address" in hosts.value:
+        yield hosts
+    else:
+        for key, body in hosts.value.items():
+            yield Located({key: body}, f"{hosts.location}.{key}")
+
+
+def _key_and_login(item: Located, diagnostics: Diagnostics) -> tuple[str, dict[str, Any]]:
+    """Return the host or group of an item, and its own login by the names of the parameters."""
+    key, body = values.plain(item.value), {}
+    if isinstance(key, Mapping):
+        key, body = _split(key)
+    key, written = values.text(key), {}
+    for name, value in body.items():
+        if name in parameters.IGNORED:
+            _warn_if_ignored(name, value, diagnostics)
+        elif written.setdefault(parameters.ANSIBLE_ALIASES.get(name, name), value) != value:
+            raise InvalidValue(f"{name} is also set by its other name", "keep only one of them")
+    if match := WITH_PORT.fullmatch(key):
+        key = match[1]
+        written.setdefault("ansible_port", match[2])
+    return key, read_fields(Located(written, item.location), LOGIN, diagnostics)
+
+
+def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
+    if "address" in item:
+        body = dict(item)
+        return values.plain(body.pop("address")), body
+    if len(item) == 1:
+        ((key, login),) = item.items()
+        # Pulumi passes a missing value as an empty text.
+        if login in (None, "") or isinstance(login, Mapping):
+            return key, dict(login or {})
+    raise InvalidValue(
+        "it is neither an address nor a host with a login",
+        "write 10.10.20.10, or `10.10.20.10: {ansible_user: admin}`",
+    )
+
+
+def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
+    """Keep a misspelt group from passing for the name of a server that is down."""
+    if not (others.has_host(name) or {*".:["} & {*name}):
+        fix = f"name one of its groups; for a machine of this name, write a list: [{name}]"
+        raise InvalidValue(
+            f"the inventory has no group {shown(name)}", hint(name, others.groups, fix)
+        )
+
+
+def _options(vars_: Vars, own: Mapping[str, Any], diagnostics: Diagnostics) -> dict[str, Any]:
+    for name, located in vars_.items():
+        _warn_if_ignored(name, located.value, diagnostics)
+    options = {}
+    for row in LOGIN:
+        if row.name in own:
+            options[row.field] = own[row.name]
+        elif row.name in vars_:
+            with diagnostics.at(vars_[row.name].location):
+                options[row.field] = parameters.read(row, vars_[row.name].value)
+    return options
+
+
+def _warn_if_ignored(name: str, value: Any, diagnostics: Diagnostics) -> None:
+    if reason := parameters.why_ignored(name, value):
+        diagnostics.warn(Text("{name} is ignored: {reason}", name=parameter(name), reason=reason))
