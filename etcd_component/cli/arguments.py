@@ -46,6 +46,8 @@ COMMANDS: Final = {
         "print shell variables with which etcdctl reaches a cluster as root"),
     "client": ("client.run", "stack name directory --at --cluster",
         "write a client's configuration, certificate and key, with mode 0600"),
+    "client-replaced": ("client.replaced", "stack name --cluster",
+        "record that you have given each machine of a client its current files"),
     "monitoring": ("monitoring.run", "stack directory --at --runbook-url",
         "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
     "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
@@ -75,7 +77,7 @@ GROUPS: Final = {
     "Start": "init inspect preflight arrived",
     "Apply an edit of the inventory": "checksums preview up",
     "Watch and maintain": "status dashboards defrag",
-    "Connect clients and monitoring": "etcdctl client monitoring outputs",
+    "Connect clients and monitoring": "etcdctl client client-replaced monitoring outputs",
     "Back up": "backup backups backup-verify backup-key",
     "Repair the Pulumi state": "recover relogin migrate",
     "Remove": "removal destroy",
@@ -224,7 +226,7 @@ class _MainParser(_Parser):
         usage = f"usage: {PROGRAM} COMMAND [ARGUMENT ...]\n       {PROGRAM} --help | --version"
         parts = [usage, _filled(_INTRODUCTION)]
         for heading, names in GROUPS.items():
-            lines = (_filled(COMMANDS[name][2], f"    {name:<15}") for name in names.split())
+            lines = (_filled(COMMANDS[name][2], f"    {name:<17}") for name in names.split())
             parts.append("\n".join([f"{heading}:", *lines]))
         return "\n\n".join([*parts, _EXAMPLES, *map(_filled, _NOTES)]) + "\n"
 

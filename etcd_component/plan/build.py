@@ -5,7 +5,7 @@ from dataclasses import replace
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.plan import operations
-from etcd_component.plan.access import cert_logins, client_needs, root_password, users
+from etcd_component.plan.access import cert_logins, client_needs, former_files, root_password, users
 from etcd_component.plan.access.types import AccessPlan
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.delivery import handovers
@@ -99,13 +99,15 @@ def _credentials(
     logins = cert_logins.planned(previous, cluster, trusted)
     access = users.planned(previous, cluster, root_password.planned(previous, cluster), logins)
     revoked, switching = revocations.planned(previous, cluster), access.switching_clients
+    issued = certificates.planned(previous.pki, cluster, trusted, revoked, switching, now)
     pki = PkiPlan(
         trust=trusted,
         expired_ca=ca_renewal.expired(previous.pki, cluster.settings, now),
         rotation=ca_rotation.planned(previous.pki, cluster),
-        certificates=certificates.planned(previous.pki, cluster, trusted, revoked, switching, now),
+        certificates=issued,
         revocations=revoked,
         token_key=trust_bundle.token_key(previous.pki, cluster),
+        former_files=former_files.planned(previous, cluster, issued),
     )
     return pki, access
 

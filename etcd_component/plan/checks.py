@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import Final
 
 from etcd_component.plan import conflicts
-from etcd_component.plan.access import cert_logins, root_password
+from etcd_component.plan.access import cert_logins, former_files, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
@@ -139,6 +139,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         demotions.unjudged,
         demotions.possible,
         known_members.announced,
+        former_files.about_to_fail,
     ],
     Stage.UNDECLARED: [removals.unsafe],
     Stage.DROPPED: [demotions.by_deletion],

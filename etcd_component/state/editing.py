@@ -1,4 +1,4 @@
-"""The edits of an exported state by which `etcd-cluster` lets a deletion reach or skip a node."""
+"""The edits of an exported state by which `etcd-cluster` corrects what the stack knows."""
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
@@ -7,7 +7,7 @@ from typing import Any
 
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.remote_agent.command_line import with_sudo
-from etcd_component.state import backend
+from etcd_component.state import backend, formats
 from etcd_component.state.former_inputs import SCRIPTS
 from etcd_component.state.values import as_secret, is_revealed, known_machines, login_of, revealed
 
@@ -81,6 +81,20 @@ def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, in
                 connection = _connection(revealed(properties["connection"]), login)
                 properties["connection"], has_changed = as_secret(connection), True
     return has_changed
+
+
+def forget_former_files(deployment: Mapping[str, Any], cluster: str, client: str) -> bool:
+    """Delete the record of a client's former files; return whether there was one."""
+    for resource in deployment.get("resources") or ():
+        name = resource_names.of_urn(resource["urn"])
+        if (resource["type"], name) != (resource_types.PKI, cluster):
+            continue
+        outputs = resource.get("outputs") or {}
+        if outputs.get(formats.FORMER_FILES, {}).pop(client, None):
+            if not outputs[formats.FORMER_FILES]:
+                del outputs[formats.FORMER_FILES]
+            return True
+    return False
 
 
 def _replace_login(properties: dict[str, Any], login: Login) -> None:

@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Re
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
-from etcd_component.shared.diagnosis.finding_type import FindingType
+from etcd_component.shared.diagnosis.finding_type import FindingType, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.members.sides import Side
@@ -373,6 +373,19 @@ class PostgresReport:
 
 
 @dataclass(frozen=True, slots=True)
+class ClientsReport:
+    """What is known about the files of a cluster's clients, the most urgent findings first."""
+
+    findings: tuple[Finding, ...]
+    """The `member` of each is the name of its client."""
+
+    @property
+    def needs_attention(self) -> bool:
+        """Whether there is a problem, or a note on files that are about to fail."""
+        return any(not each.note or each.type.urgency <= Urgency.OUTAGE for each in self.findings)
+
+
+@dataclass(frozen=True, slots=True)
 class Report:
     """A report describes the health and the drift of a cluster."""
 
@@ -400,6 +413,8 @@ class Report:
     """A split brain has two or more sides, and an intact cluster has none."""
     postgres: PostgresReport | None = None
     """It is None without Patroni, and in a preview. It never changes `findings` or `exit`."""
+    clients: ClientsReport | None = None
+    """The same holds for this. It is None unless a client has `hosts` or former files."""
 
     @property
     def quorum(self) -> int:

@@ -23,6 +23,7 @@ from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from etcd_component.status.analysis import analyze
+from etcd_component.status.clients import with_clients
 from etcd_component.status.collect import desired, members, nodes, relay, scopes, stored_scopes
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.members import ClusterStatus, Dial
@@ -90,7 +91,7 @@ def _inspect_cluster(
     seen = Observation(
         cluster, statuses, cluster_status, facts, time.time(), former, _refusals(facts)
     )
-    report = analyze(seen)
+    report = with_clients(analyze(seen), seen, stack)
     return with_postgres(report, seen, _scopes(seen, has_quorum=report.has_quorum), stack)
 
 

@@ -1,4 +1,4 @@
-"""The command `client`: writes the configuration, certificate and key of a client."""
+"""The commands `client`, which writes a client's files, and `client-replaced`."""
 
 from pathlib import Path
 
@@ -6,10 +6,12 @@ from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands import outputs
+from etcd_component.cli.commands.recover import recover
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.suggestions import hint
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
+from etcd_component.state import backend, editing
 
 
 def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | None) -> None:
@@ -29,6 +31,20 @@ def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | N
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
     result = f"wrote {', '.join(changed)}" if changed else "all files are up to date"
     terminal.show(f"{name}: {result} ({directory})")
+
+
+def replaced(stack: str, name: str, cluster: str | None) -> None:
+    """Record that each machine of a client has its current files. Raises ReportedError."""
+    client = find_client(stack, name, cluster)
+    recover(stack)
+    state = backend.export_state(stack, secrets=False)
+    if state["deployment"].get("pending_operations"):
+        raise ReportedError("an update is running or was interrupted; finish `pulumi up` first")
+    if editing.forget_former_files(state["deployment"], client.cluster, name):
+        backend.import_state(stack, state)
+        terminal.show(f"{name}: recorded that all its machines have the current files")
+    else:
+        terminal.show(f"{name}: the stack remembers no former files, so no changes were made")
 
 
 def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:

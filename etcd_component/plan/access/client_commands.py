@@ -38,6 +38,12 @@ class ClientCommands:
         words += ["--cluster", self.cluster] if self.cluster else []
         return shlex.join(["etcd-cluster", "client", *words])
 
+    def confirm(self, client: str) -> str:
+        """Return the command line by which the user reports a client's files as replaced."""
+        words = [*filter(None, [self.stack]), client]
+        words += ["--cluster", self.cluster] if self.cluster else []
+        return shlex.join(["etcd-cluster", "client-replaced", *words])
+
     def install(self, clients: Sequence[str]) -> str:
         """Advise to give each Patroni the files of its client, of which there must be one."""
         first, *others = clients

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from etcd_component.model import Authority, Client, Instance
+from etcd_component.state.records.former_files import FormerFiles
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +181,14 @@ class TokenKeyPlan:
 
 
 @dataclass(frozen=True, slots=True)
+class FormerFilesPlan:
+    """The files that clients without `hosts` may still have after the update."""
+
+    by_client: Mapping[str, FormerFiles]
+    changes: bool
+
+
+@dataclass(frozen=True, slots=True)
 class PkiPlan:
     """The update does this to the CAs, certificates and keys of a cluster."""
 
@@ -189,6 +198,7 @@ class PkiPlan:
     certificates: Certificates
     revocations: RevocationPlan
     token_key: TokenKeyPlan
+    former_files: FormerFilesPlan
 
     @property
     def replaces_expired_ca(self) -> bool:

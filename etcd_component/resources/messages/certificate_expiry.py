@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 import pulumi
 
+from etcd_component.model.expiry import EXPIRY_DAYS
 from etcd_component.resources.messages import display
-from etcd_component.status.findings.members import EXPIRY_DAYS
 
 _SOON = timedelta(days=EXPIRY_DAYS)
 

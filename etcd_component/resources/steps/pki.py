@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from itertools import chain
 
 import pulumi
@@ -19,7 +19,13 @@ from etcd_component.model import (
     resource_types,
 )
 from etcd_component.plan.monitor.types import DeclaredMonitor
-from etcd_component.plan.pki.types import CertificatePlan, GeneratedCa, PkiPlan, Validity
+from etcd_component.plan.pki.types import (
+    CertificatePlan,
+    FormerFilesPlan,
+    GeneratedCa,
+    PkiPlan,
+    Validity,
+)
 from etcd_component.render import crl, csr
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.placeholders import derived, masked
@@ -116,7 +122,12 @@ class Pki(pulumi.ComponentResource):
             "incomplete_cas": list(planned.incomplete_cas),
         }
         self.register_outputs(
-            {"format": formats.CURRENT, "bundle": self.bundle, "revocations": record}
+            {
+                "format": formats.CURRENT,
+                "bundle": self.bundle,
+                "revocations": record,
+                **_former_files(plan.former_files),
+            }
         )
 
     @property
@@ -264,6 +275,14 @@ _MONITOR_RENEW_DAYS = 400
 
 _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
 _ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
+
+
+def _former_files(plan: FormerFilesPlan) -> dict[str, object]:
+    """Return the output. A saved plan leaves it open, as `client-replaced` may run before it."""
+    if plan.changes and pulumi.runtime.is_dry_run():
+        return {formats.FORMER_FILES: pulumi.UNKNOWN}
+    records = {name: asdict(files) for name, files in plan.by_client.items()}
+    return {formats.FORMER_FILES: records} if records else {}
 
 
 def _hours(validity: Validity, kind: str, name: str) -> int:

@@ -22,6 +22,7 @@ class Section(Enum):
     DATABASE = "The database and its backups"
     OTHER = "Access and other notes"
     POSTGRES = "Findings on PostgreSQL"
+    CLIENTS = "Findings on clients"
     UNFINISHED = "Half-done operations"
 
 

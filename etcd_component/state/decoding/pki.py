@@ -6,8 +6,11 @@ from typing import Final
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
+from etcd_component.model.decoding import from_json
 from etcd_component.shared.pki import certificates
+from etcd_component.state.formats import FORMER_FILES
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.former_files import FormerFiles
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, Issued, PkiRecord, Revocations
 
@@ -42,6 +45,7 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
         for start in (f"{cluster}-", prefix)
         for name in state.names(resource_types.PRIVATE_KEY, start)
     )
+    former = state.output(resource_types.PKI, cluster, FORMER_FILES) or {}
     return PkiRecord(
         bundle=bundle,
         external_ca=external or None,
@@ -58,6 +62,7 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
             for name in state.names(resource_types.CLIENT, prefix)
         },
         revocations=_revocations(state, cluster, [*cas] if instances else []),
+        former_files={name: from_json(FormerFiles, each) for name, each in former.items()},
         is_certified=state.is_stashed(resource_names.record(cluster, "certified")),
         signing=frozenset(labels[0] for labels in _rotation_steps(state, cluster, "signs")),
         trusted=frozenset(_rotation_steps(state, cluster, "trusted")),

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.model.rbac import LoginMethod
+from etcd_component.state.records.former_files import FormerFiles
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +100,8 @@ class PkiRecord:
     clients: Mapping[str, Issued] = field(default_factory=dict)
     """By name, whether or not their users were created."""
     revocations: Revocations = field(default_factory=Revocations)
+    former_files: Mapping[str, FormerFiles] = field(default_factory=dict)
+    """By client. An update records them before it reaches a node."""
     is_certified: bool = False
     """Whether all members have run with certificates."""
     signing: frozenset[str] = frozenset()

@@ -12,6 +12,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import Permission, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
+from etcd_component.plan.access import former_files
 from etcd_component.plan.destroy.erased_members import Remains, remains
 from etcd_component.render import desired_state
 from etcd_component.shared.adoption.found import PIGSTY
@@ -127,12 +128,19 @@ class DesiredCluster:
     serves_pigsty: bool = False
     """Whether it was adopted from Pigsty, or provides its files."""
     zones: Zones = field(default_factory=Zones)
-    client_kinds: frozenset[str] = frozenset()
-    """The kinds of its declared clients."""
+    clients: Mapping[str, str] = field(default_factory=dict)
+    """The kind of each declared client."""
     patroni_clients: Mapping[str, str] = field(default_factory=dict)
     """Each declared client of the kind `patroni` has its prefix here."""
     remains: Remains | None = None
     """None unless an unfinished destroy has uninstalled members."""
+    outdated_files: Mapping[str, former_files.OutdatedFiles] = field(default_factory=dict)
+    """By client, what those without `hosts` may still have."""
+
+    @property
+    def client_kinds(self) -> frozenset[str]:
+        """The kinds of its declared clients."""
+        return frozenset(self.clients.values())
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -235,13 +243,14 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
         key,
         passwords,
         access.declared(document),
-        client_kinds=frozenset(document.get("clients", {}).values()),
+        clients=document.get("clients", {}),
         patroni_clients={
             name: Permission(*permission).key
             for name, kind in document.get("clients", {}).items()
             if kind == "patroni"
             for permission in document["roles"].get(name, ())
         },
+        outdated_files=former_files.recorded(record),
         restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,

@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 
+from etcd_component.model.expiry import EXPIRY_DAYS
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import Certificate
 from etcd_component.shared.values.times import DAY
-from etcd_component.status.findings.members import EXPIRY_DAYS
 from etcd_component.status.results import ClusterView, Finding
 
 CA_EXPIRING = FindingType(

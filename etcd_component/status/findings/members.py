@@ -15,6 +15,7 @@ from etcd_component.advice.remedy import (
     Remedy,
 )
 from etcd_component.advice.text import Text
+from etcd_component.model.expiry import EXPIRY_DAYS
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
@@ -128,7 +129,6 @@ CERTIFICATE_SERVED = FindingType(
     hidden_by=Condition.CHANGING_FILES,
 )
 
-EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
 _RENEW = Remedy("{up} renews it", up=UP)
 _DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)

@@ -21,7 +21,7 @@ from etcd_component.status.findings import defrag, split_brain
 from etcd_component.status.findings.backups import unseen_voters
 from etcd_component.status.findings.restores import TWO_CLUSTERS
 from etcd_component.status.findings.unfinished import UNFINISHED
-from etcd_component.status.output import fix_text, postgres, table, zones
+from etcd_component.status.output import clients, fix_text, postgres, table, zones
 from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row
 from etcd_component.status.triage import fix
 
@@ -65,6 +65,10 @@ def as_text(
         if found := report.postgres:
             details = postgres.lines(found, report.cluster.terms, width, all_scopes=all_scopes)
             lines += ["", *_section(details, _severity(found), colour=colour)]
+        if files := report.clients:
+            details = clients.lines(files, report.cluster.terms, width)
+            severity = ExitStatus.FINDINGS if files.needs_attention else ExitStatus.HEALTHY
+            lines += ["", *_section(details, severity, colour=colour)]
         lines += map(printable, _fix_lines(report, width))
         paragraphs.append("".join(f"{line}\n" for line in lines))
     return "\n".join(paragraphs)
@@ -283,6 +287,7 @@ def _cluster_json(report: Report, exit_status: int) -> dict[str, Any]:
             for side in report.sides
         ],
         **_postgres_json(report),
+        **_clients_json(report),
     }
 
 
@@ -310,6 +315,18 @@ def _postgres_json(report: Report) -> dict[str, Any]:
         "fix": [_step_json(step) for step in found.fix],
     }
     return {"postgres": document}
+
+
+def _clients_json(report: Report) -> dict[str, Any]:
+    if not (found := report.clients):
+        return {}
+    terms = report.cluster.terms
+    document = {
+        "verdict": clients.verdict(found),
+        "healthy": not found.needs_attention,
+        "findings": [_finding_json(each, terms, "client") for each in found.findings],
+    }
+    return {"clients": document}
 
 
 def _zones_json(report: Report) -> dict[str, Any]:

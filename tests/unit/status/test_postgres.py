@@ -257,7 +257,7 @@ def test_the_json_is_documented_and_has_the_exit_status(seen, monkeypatch, capsy
 @pytest.mark.parametrize("scope", [replace(MAIN, is_failsafe=True), led_by(is_paused=True)])
 @pytest.mark.parametrize("kinds", [{"patroni"}, {"patroni", "vip-manager"}])
 def test_a_primary_that_outlives_the_quorum_may_lose_its_address(seen, scope, kinds):
-    seen = replace(seen, cluster=replace(seen.cluster, client_kinds=frozenset(kinds)))
+    seen = replace(seen, cluster=replace(seen.cluster, clients={kind: kind for kind in kinds}))
     said = words(report(with_status(off(seen, 2, 3), 1, **NO_LEADER), scope, is_stale=True))
     assert "virtual IP" in said
     assert ("vip-manager" in said) == ("vip-manager" in kinds)

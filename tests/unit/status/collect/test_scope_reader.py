@@ -48,7 +48,7 @@ def test_the_error_has_the_answer_of_etcd_and_the_next_reading_tries_again(serve
 
 def test_only_a_declared_kubernetes_without_patroni_is_skipped_in_silence():
     def skipped(kinds, *scopes):
-        cluster = DesiredCluster("etcd", (), "", "", "", (), client_kinds=frozenset(kinds))
+        cluster = DesiredCluster("etcd", (), "", "", "", (), clients={kind: kind for kind in kinds})
         return without_kubernetes(Reading(scopes, skipped=("/a/", "/registry/")), cluster).skipped
 
     assert skipped(["kubernetes"]) == ("/a/",)

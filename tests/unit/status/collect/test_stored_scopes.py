@@ -45,5 +45,5 @@ def test_fenced_and_damaged_files_do_not_count(well):
 
 @pytest.mark.usefixtures("disks")
 def test_the_database_of_kubernetes_is_not_searched(well):
-    cluster = replace(well.cluster, client_kinds=frozenset({"kubernetes"}))
+    cluster = replace(well.cluster, clients={"k8s": "kubernetes"})
     assert stored_scopes.read(cluster, well.inspected) is None

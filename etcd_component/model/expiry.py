@@ -1,0 +1,16 @@
+"""From when on the end of a certificate is reported, and in which words."""
+
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+EXPIRY_DAYS: Final = 30
+
+
+def expires_soon(end: float, now: float) -> bool:
+    """Tell whether an end is near or past. Both times are in seconds since 1970."""
+    return end - now <= timedelta(days=EXPIRY_DAYS).total_seconds()
+
+
+def described_end(end: float, now: float) -> str:
+    """Return the predicate of a sentence about a certificate."""
+    return f"{'expired' if end < now else 'expires'} on {datetime.fromtimestamp(end, UTC):%Y-%m-%d}"

@@ -1,0 +1,172 @@
+"""The files that clients without `hosts` may still have, and when those stop working."""
+
+import hashlib
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.model import Cluster, resource_names
+from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.words import some_of
+from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.pki.revocations import serials_of
+from etcd_component.plan.pki.types import Certificates, FormerFilesPlan, RevocationPlan
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.pki.certificates import Certificate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.former_files import FormerCertificate, FormerFiles
+from etcd_component.state.records.pki import PkiRecord, Revocations
+
+
+@dataclass(frozen=True, slots=True)
+class OutdatedFiles:
+    """The worst of a client's former files, compared with its cluster."""
+
+    endpoints: tuple[str, ...]
+    """The former list of which the fewest remain; empty if the endpoints have not changed."""
+    remaining: tuple[str, ...]
+    """Those of `endpoints` that are still voters."""
+    end: int
+    """The first end of a former certificate that is neither revoked nor of a removed CA, or 0."""
+    has_refused_certificate: bool
+
+    @property
+    def is_stranded(self) -> bool:
+        """Whether a program with these files finds no member when it starts."""
+        return bool(self.endpoints) and not self.remaining
+
+
+def planned(previous: ClusterRecord, cluster: Cluster, issued: Certificates) -> FormerFilesPlan:
+    """Add what this update replaces to the record, so that one without an edit adds nothing."""
+    pki, by_client = previous.pki, {}
+    replaced = [each for each in _endpoints_before(previous) if {*each} != {*cluster.endpoints}]
+    for client in cluster.settings.clients:
+        certificate = issued.clients[client.name]
+        has_files = certificate.exists or client.name in previous.declared.get("clients", ())
+        if client.delivery or not has_files:
+            continue
+        known = pki.former_files.get(client.name, FormerFiles())
+        reissued = _current(previous, client.name) if certificate.reissue else ()
+        files = FormerFiles(
+            tuple(dict.fromkeys((*known.endpoints, *replaced))),
+            tuple(dict.fromkeys((*known.certificates, *reissued))),
+        )
+        if files != FormerFiles():
+            by_client[client.name] = files
+    return FormerFilesPlan(by_client, changes=by_client != pki.former_files)
+
+
+def recorded(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
+    """Return the clients that may have other files than those of the state."""
+    pki, found = record.pki, {}
+    for name, files in pki.former_files.items():
+        current = pki.issued(name).current
+        former = tuple(each for each in files.certificates if each.serial != current)
+        outdated = _compared(
+            FormerFiles(files.endpoints, former),
+            _installed_endpoints(record) or record.endpoints,
+            pki.bundle,
+            _revoked(pki, pki.revocations),
+        )
+        if outdated.endpoints or former:
+            found[name] = outdated
+    return found
+
+
+def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
+    """Warn of former files that have no endpoint left, or whose certificate ends soon."""
+    for plan in stack.clusters:
+        alike: dict[tuple[str, bool], list[str]] = {}
+        for name, files in plan.pki.former_files.by_client.items():
+            for danger in _dangers(plan, files):
+                alike.setdefault(danger, []).append(name)
+        for (text, is_minor), names in alike.items():
+            subject = f"the client{'s' if names[1:] else ''} {some_of(names)}"
+            yield Problem(
+                plan.place,
+                f"{subject} may still have {text}",
+                _remedy(ClientCommands.of(stack, plan), plan, names),
+                is_warning=True,
+                is_minor=is_minor,
+                separator=". Fix: ",
+            )
+
+
+def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]]:
+    """Yield the words for each danger, and whether an earlier update has brought it about."""
+    pki, trust = plan.previous.pki, plan.pki.trust
+    # A renewed CA has no certificate yet, but keeps its name and key.
+    renewed = (pki.ca(each.number).pem for each in trust.generated if each.is_renewed)
+    bundle = "\n".join([*trust.pems.values(), *renewed])
+    after = _compared(files, plan.cluster.endpoints, bundle, _revoked(pki, plan.pki.revocations))
+    if after.is_stranded:
+        is_now = any({*each} & {*after.endpoints} for each in _endpoints_before(plan.previous))
+        fate = "this update removes the last of them" if is_now else "none of them is left"
+        words = (
+            f"files with the endpoints {some_of(after.endpoints)}, and {fate}. A program cannot"
+            " start with those files, even if it goes on running"
+        )
+        yield words, not is_now
+    if after.end and expires_soon(after.end, plan.now):
+        yield f"a former certificate that {described_end(after.end, plan.now)}", False
+
+
+def _remedy(commands: ClientCommands, plan: ClusterPlan, names: list[str]) -> Remedy:
+    first = next(each for each in plan.cluster.settings.clients if each.name == names[0])
+    return Remedy(
+        "after this update, run {write}, {copy}, and then run {confirm}{others}",
+        write=Command(commands.write(first.name, first.kind)),
+        copy=Manual(Action.OTHER, "replace the files on each machine of the client"),
+        confirm=Command(commands.confirm(first.name)),
+        others="; likewise for the others" if names[1:] else "",
+    )
+
+
+def _compared(
+    files: FormerFiles, endpoints: Collection[str], bundle: str, revoked: Collection[str]
+) -> OutdatedFiles:
+    others = [each for each in files.endpoints if {*each} != {*endpoints}]
+    # Among equals the newest counts, so that each list warns when it loses its last endpoint.
+    worst = min(reversed(others), key=lambda each: len({*each} & {*endpoints}), default=())
+    trusted = {"", *map(_digest, certificates.parse(bundle))}
+    accepted = [
+        each for each in files.certificates if each.issuer in trusted and each.serial not in revoked
+    ]
+    return OutdatedFiles(
+        worst,
+        tuple(each for each in worst if each in endpoints),
+        min((each.end for each in accepted), default=0),
+        has_refused_certificate=len(accepted) < len(files.certificates),
+    )
+
+
+def _endpoints_before(previous: ClusterRecord) -> list[tuple[str, ...]]:
+    """Return those of the outputs and of the command `client`, which differ in mid-update."""
+    lists = (previous.endpoints, _installed_endpoints(previous))
+    return [tuple(sorted(each)) for each in lists if each]
+
+
+def _installed_endpoints(record: ClusterRecord) -> tuple[str, ...]:
+    """Return those of the voters; none once a destroy has deleted the record of any."""
+    urls = [each.client_url for each in map(record.of, record.present) if not each.is_learner]
+    return tuple(url.removeprefix("https://") for url in urls) if all(urls) else ()
+
+
+def _current(record: ClusterRecord, client: str) -> Iterator[FormerCertificate]:
+    issued = record.pki.certificate(resource_names.client(record.name, client))
+    if own := certificates.first(issued.pem):
+        cas = certificates.parse(issued.chain or record.pki.bundle)
+        ca = next((each for each in cas if each.may_have_signed(own)), None)
+        end = min(own.end, ca.end) if ca else own.end
+        yield FormerCertificate(f"{own.serial:x}", end, _digest(ca) if ca else "")
+
+
+def _revoked(pki: PkiRecord, revocations: Revocations | RevocationPlan) -> set[str]:
+    listed = {serial for entry in revocations.labels for serial in serials_of(pki, entry)}
+    return listed.union(*revocations.ended.values())
+
+
+def _digest(ca: Certificate) -> str:
+    return hashlib.sha256(ca.subject + ca.key).hexdigest()[:16]

@@ -1,0 +1,60 @@
+"""Notes on the former files of clients without `hosts`, whose machines the status cannot see."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.words import some_of
+from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.access.former_files import OutdatedFiles
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.results import Finding
+
+OUTDATED = FindingType(
+    "copy-outdated",
+    Section.CLIENTS,
+    "A note: a client without `hosts` may still have former endpoints or a former certificate.",
+)
+STRANDED = FindingType(
+    "copy-stranded",
+    Section.CLIENTS,
+    "The same note once none of those endpoints is left, so that the program could not start.",
+    urgency=Urgency.OUTAGE,
+)
+EXPIRING = FindingType(
+    "copy-expiring",
+    Section.CLIENTS,
+    "The same note from 30 days before that certificate expires.",
+    urgency=Urgency.OUTAGE,
+)
+
+
+def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[Finding]:
+    """Note each client whose files have changed since the user last reported them as replaced."""
+    commands = ClientCommands(stack, cluster.name if cluster.shares_stack else "")
+    for name, files in cluster.outdated_files.items():
+        is_expiring = files.end and expires_soon(files.end, now)
+        type_ = STRANDED if files.is_stranded else EXPIRING if is_expiring else OUTDATED
+        remedy = Remedy(
+            "Unless you have done so, run {write} and {copy}. Then run {confirm}",
+            write=Command(commands.write(name, cluster.clients.get(name, ""))),
+            copy=Manual(Action.OTHER, "replace the files on each machine of the client"),
+            confirm=Command(commands.confirm(name)),
+        )
+        problem = "it may still have " + ", and ".join(_described(files, now))
+        yield Finding(type_, problem, remedy, name, note=True, separator=". ")
+
+
+def _described(files: OutdatedFiles, now: float) -> Iterator[str]:
+    if files.is_stranded:
+        yield (
+            f"the endpoints {some_of(files.endpoints)}, with which it cannot start because none of"
+            " them is left"
+        )
+    elif files.endpoints:
+        yield f"a former list of endpoints, which reaches only {some_of(files.remaining)}"
+    if files.end:
+        yield f"a former certificate that {described_end(files.end, now)}"
+    elif files.has_refused_certificate:
+        yield "a former certificate that etcd no longer accepts"
