@@ -1,14 +1,6 @@
-"""The places where installers put Patroni's configuration, and the verdict of a printed check."""
+"""The verdict of a check that is printed for a database server."""
 
 import re
-
-LAYOUTS = {
-    "Debian": ("etc/patroni/config.yml", "etc/patroni/config.yml"),
-    "Pigsty": ("etc/patroni/patroni.yml", "pg/conf/pg-main-1.yml"),
-    "Autobase": ("etc/patroni/patroni.yml", "etc/patroni/patroni.yml"),
-    "directory": ("etc/patroni", "etc/patroni/patroni.yml"),
-}
-"""Each has the path in Patroni's unit, and the file whose `etcd3` is in effect."""
 
 
 def is_as_demanded(advice, output):

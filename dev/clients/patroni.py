@@ -1,24 +1,24 @@
 """A PostgreSQL pair under Patroni on two nodes of the lab, with a virtual IP for its leader.
 
-Patroni and vip-manager use only the files of `etcd-cluster client`. Patroni has its default
-times (ttl 30, loop_wait 10, retry_timeout 10 seconds), unless `Pair.start` gets others.
+Patroni and vip-manager use only the files of their clients, copied or delivered. Patroni has its
+default times (ttl 30, loop_wait 10, retry_timeout 10 seconds), unless it is configured with others.
 """
 
 from __future__ import annotations
 
 import json
-import shlex
 import subprocess
 import threading
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.postgres import older_patroni
 from dev.nodes.inspection import shell
@@ -36,7 +36,7 @@ SHORT_TIMES = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
 """Patroni allows no lower ttl. The rest of it goes to retries, which a busy machine needs."""
 
 PATRONI = "/etc/patroni"
-CERTIFICATES = "/etc/patroni/etcd"
+CERTIFICATES = DIRECTORY.certificates
 LINK = "/etc/patroni/zz-etcd.yml"
 VIP_CERTIFICATES = "/etc/vip-manager"
 
@@ -44,10 +44,7 @@ _OWN_SETTINGS = """\
 name: node{number}
 restapi: {{listen: '{address}:8008', connect_address: '{address}:8008'}}
 bootstrap:
-  dcs:
-    postgresql:
-      use_pg_rewind: true
-      parameters: {{shared_buffers: 16MB}}
+  dcs: {dynamic}
   initdb: [{{encoding: UTF8}}, {{locale: C.UTF-8}}, data-checksums]
 postgresql:
   listen: '*:5432'
@@ -63,6 +60,22 @@ postgresql:
     superuser: {{username: postgres, password: of-the-lab}}
     replication: {{username: replicator, password: of-the-lab}}
     rewind: {{username: rewinder, password: of-the-lab}}
+"""
+
+_JOURNAL = "journalctl -q -o cat --no-pager -u patroni"
+_LOGS = " ".join(f"{each.log}/patroni.log" for each in LAYOUTS.values() if each.log)
+
+_DYNAMIC = {"postgresql": {"use_pg_rewind": True, "parameters": {"shared_buffers": "16MB"}}}
+
+_LAY_OUT = """set -e
+mkdir -p /etc/patroni $(dirname {0.file})
+cat >{0.file}
+chown {0.owner}: {0.file}
+chmod {0.mode} {0.file}
+[ -e {0.argument} ] || ln -s {0.file} {0.argument}
+[ -z '{0.log}' ] || install -d -o postgres {0.log}
+sed -i 's,bin/patroni .*,bin/patroni {0.argument},' /etc/systemd/system/patroni.service
+systemctl daemon-reload
 """
 
 _VIP_SETTINGS = """\
@@ -91,8 +104,39 @@ class Pair:
     """Two Patroni members, each with a vip-manager."""
 
     lab: Lab
+    numbers: tuple[int, ...] = NUMBERS
 
     # --- configuration
+
+    def own_settings(self, number: int, **dynamic: object) -> str:
+        """Return a member's configuration without its scope and its DCS."""
+        address, merged = self.lab.naming.address(number), json.dumps(_DYNAMIC | dynamic)
+        return _OWN_SETTINGS.format(number=number, address=address, dynamic=merged)
+
+    def configure(
+        self, layouts: Sequence[Layout], files: Path | None = None, /, **dynamic: object
+    ) -> None:
+        """Write the configuration and the unit of each member, as its installer does.
+
+        `files` are those of `etcd-cluster client --at /etc/patroni/etcd`, whose settings and
+        certificate the installer takes over. Without them, the member has no DCS yet.
+        """
+        for number, layout in zip(self.numbers, layouts, strict=True):
+            settings = self._take_over(files, number, layout) if files else ""
+            settings += f"log: {{dir: {layout.log}}}\n" if layout.log else ""
+            settings += self.own_settings(number, **dynamic)
+            shell(self.lab, number, _LAY_OUT.format(layout), stdin=settings)
+
+    def _take_over(self, files: Path, number: int, layout: Layout) -> str:
+        """Install a client's certificates under the layout's names; return the settings."""
+        lines = (files / "patroni.yml").read_text().splitlines(keepends=True)
+        settings = "".join(line for line in lines if not line.startswith("#"))
+        for name in ("ca.crt", "client.crt", "client.key"):
+            path = f"{layout.certificates}/{name.replace('client', layout.stem)}"
+            script = f"install -D -m 600 -o postgres /dev/null {path} && cat >{path}"
+            shell(self.lab, number, script, stdin=(files / name).read_text())
+            settings = settings.replace(f"{CERTIFICATES}/{name}", path)
+        return f"---\n# Managed by the installer\n{settings}\n# This server\n"
 
     def install_patroni_files(self, directory: Path) -> None:
         """Copy the files of `etcd-cluster client` for Patroni, and reload it for a new login."""
@@ -101,7 +145,7 @@ class Pair:
 
     def copy_patroni_files(self, directory: Path) -> None:
         """Copy the files without a reload. Patroni reads certificates at each connection."""
-        for number in NUMBERS:
+        for number in self.numbers:
             self._copy(directory, number, CERTIFICATES)
             shell(
                 self.lab,
@@ -115,7 +159,7 @@ class Pair:
         vip-manager reads them when it starts, and releases the address when it stops.
         """
         address = _VIP_SETTINGS.format(ip=self.vip)
-        for number in NUMBERS:
+        for number in self.numbers:
             self._copy(directory, number, VIP_CERTIFICATES)
             shell(
                 self.lab,
@@ -128,7 +172,7 @@ class Pair:
     def install_older_patroni(self) -> None:
         """Put it in the place of the lab's, which `install_newest_patroni` brings back."""
         self.run_on_both("mv /opt/patroni/patroni /opt/patroni/newest")
-        for number in NUMBERS:
+        for number in self.numbers:
             self._copy(older_patroni() / "patroni", number, "/opt/patroni/patroni")
 
     def install_newest_patroni(self) -> None:
@@ -163,19 +207,29 @@ class Pair:
 
         `config` is added to Patroni's dynamic configuration.
         """
-        if config:
-            more = shlex.quote(json.dumps({"bootstrap": {"dcs": config}}))
-            self.run_on_both(f"echo {more} >{PATRONI}/dynamic.yml")
-        for number in NUMBERS:
-            settings = _OWN_SETTINGS.format(number=number, address=self.lab.naming.address(number))
-            shell(self.lab, number, f"cat >{PATRONI}/postgresql.yml", stdin=settings)
-        self.run_on_both("systemctl -q enable --now patroni vip-manager")
+        self.configure((DIRECTORY, DIRECTORY), **config)
+        self.run_on_both("systemctl -q enable --now vip-manager")
+        self.start_patroni()
+
+    def start_patroni(self) -> None:
+        """Enable and start the configured Patroni; wait for a leader and a replica."""
+        self.run_on_both("systemctl -q enable --now patroni")
         self.wait_until(lambda: self.is_replicating, "a leader and a replica", FAILOVER_SECONDS)
+
+    def restart_in_a_pause(self) -> None:
+        """Restart each Patroni as the manual says, so that PostgreSQL keeps running."""
+        leader = self.leader
+        assert leader, self.journals()
+        assert "Success" in self.patronictl("pause", "--wait")
+        for member in sorted(self.members(), key=lambda each: each.name != leader):
+            self.restart_patroni(member.name)
+        self.assert_replicating(leader)
+        assert "Success" in self.patronictl("resume", "--wait")
 
     def run_on_both(self, script: str) -> list[str]:
         """Run a script on both nodes; return the outputs."""
         with ThreadPoolExecutor() as pool:
-            return [*pool.map(lambda number: shell(self.lab, number, script), NUMBERS)]
+            return [*pool.map(lambda number: shell(self.lab, number, script), self.numbers)]
 
     def run_on(self, name: str, command: str) -> str:
         """Run a command as a message gives it, after the preparation that it asks for."""
@@ -184,9 +238,9 @@ class Pair:
 
     def patronictl(self, *argv: str) -> str:
         """Run patronictl on a running node; return its output."""
-        number = next(number for number in NUMBERS if self._query(number))
-        result = self.lab.exec(number, "patronictl", "-c", PATRONI, *argv)
-        return result.stdout
+        number = next(number for number in self.numbers if self._query(number))
+        script = f'{FIND_CONFIGURATION}; timeout 120 patronictl "$@"'
+        return self.lab.exec(number, "sh", "-c", script, "sh", *argv).stdout
 
     def members_in_etcd(self) -> dict[str, tuple[str, str]]:
         """Names and states by role, which `patronictl list` reads from etcd."""
@@ -196,13 +250,27 @@ class Pair:
     # --- state
 
     @property
+    def addresses(self) -> list[str]:
+        """The addresses of the servers, for a client's `hosts`."""
+        return [*map(self.lab.naming.address, self.numbers)]
+
+    @property
+    def has_vip_manager(self) -> bool:
+        """Whether vip-manager is enabled."""
+        return "enabled" in self.run_on_both("systemctl is-enabled vip-manager || :")
+
+    def reloads(self) -> list[int]:
+        """Count the SIGHUPs that each Patroni has passed on to PostgreSQL."""
+        return [each.count("received SIGHUP") for each in self.run_on_both(_JOURNAL)]
+
+    @property
     def vip(self) -> str:
         """The virtual IP of the leader."""
         return self.lab.naming.address(VIP_OCTET)
 
     def members(self) -> list[Member]:
         """The members whose REST API answers."""
-        return [member for number in NUMBERS if (member := self._query(number))]
+        return [member for number in self.numbers if (member := self._query(number))]
 
     def _query(self, number: int) -> Member | None:
         url = f"http://{self.lab.naming.address(number)}:8008/patroni"
@@ -239,7 +307,7 @@ class Pair:
 
     def assert_replicating(self, leader: str) -> None:
         """`patronictl list` has this leader and a replica that streams from it."""
-        replica = next(f"node{number}" for number in NUMBERS if f"node{number}" != leader)
+        replica = next(f"node{number}" for number in self.numbers if f"node{number}" != leader)
         expected = [
             {"Leader": (leader, "running"), role: (replica, "streaming")}
             for role in ("Replica", "Sync Standby")
@@ -252,7 +320,9 @@ class Pair:
         """Wait until both members have read etcd again, which begins a cycle."""
         now = time.time()
         self.wait_until(
-            lambda: sum(each.last_etcd_contact > now for each in self.members()) == len(NUMBERS),
+            lambda: (
+                sum(each.last_etcd_contact > now for each in self.members()) == len(self.numbers)
+            ),
             "contact of both members with etcd",
         )
 
@@ -262,7 +332,7 @@ class Pair:
         return [
             f"node{node.number}"
             for node in self.lab.nodes()
-            if node.number in NUMBERS
+            if node.number in self.numbers
             and node.running
             and shell(self.lab, node.number, script) == "1"
         ]
@@ -275,7 +345,7 @@ class Pair:
         """Run a statement on the leader, through the virtual IP; return the output."""
         return shell(
             self.lab,
-            NUMBERS[0],
+            self.numbers[0],
             f"PGPASSWORD=of-the-lab psql -h {self.vip} -U postgres -qAt",
             stdin=statement,
         )
@@ -293,11 +363,11 @@ class Pair:
 
     def journals(self, lines: int = 30) -> str:
         """The last journal lines of Patroni and vip-manager on each running node."""
-        script = f"journalctl -q -o cat --no-pager -n {lines} -u patroni -u vip-manager"
+        script = f"{_JOURNAL} -n {lines} -u vip-manager; tail -n {lines} {_LOGS} || :"
         running = {node.number for node in self.lab.nodes() if node.running}
         return "\n".join(
             f"--- node{number}\n{shell(self.lab, number, script)}"
-            for number in NUMBERS
+            for number in self.numbers
             if number in running
         )
 

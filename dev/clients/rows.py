@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from dev.clients.patroni import NUMBERS, Pair
+from dev.clients.patroni import Pair
+from dev.lab.errors import LabError
 from dev.nodes.inspection import shell
 
 
@@ -24,7 +25,10 @@ def writing_rows(pair: Pair) -> Iterator[dict[str, str]]:
     def sql(number: int, statement: str) -> str:
         # A commit that no synchronous standby has confirmed comes with a warning.
         psql = "timeout 30 psql -U postgres -qAt 2>&1"
-        return shell(pair.lab, number, psql, stdin=statement, check=False)
+        try:
+            return shell(pair.lab, number, psql, stdin=statement, check=False)
+        except LabError:
+            return ""  # The server is down.
 
     def on_primary(statement: str) -> str:
         leader = pair.leader
@@ -32,7 +36,7 @@ def writing_rows(pair: Pair) -> Iterator[dict[str, str]]:
         return sql(pair.lab.naming.number(leader), statement)
 
     def insert() -> None:
-        for number in NUMBERS:
+        for number in pair.numbers:
             row = uuid.uuid4().hex
             if sql(number, f"insert into written values ('{row}') returning id") == row:  # noqa: S608
                 rows[row] = f"node{number}"

@@ -39,10 +39,13 @@ printf 'Package: *\\nPin: release n=trixie\\nPin-Priority: 1\\n' >/etc/apt/prefe
 apt-get -qq update
 apt-get -qq install -y --no-install-recommends postgresql-15 python3 vip-manager2
 systemctl -q disable postgresql.service vip-manager.service
+python3 -m venv --without-pip /opt/venv
+echo /opt/patroni >"$(echo /opt/venv/lib/*/site-packages)/patroni.pth"
+python3 -m compileall -qq /opt/patroni
 for program in patroni patronictl; do
   # What is written there names the Python of the machine that built it.
-  printf '#!/bin/sh\\nPYTHONPATH=/opt/patroni exec python3 /opt/patroni/bin/%s "$@"\\n' \\
-    "$program" >"/usr/local/bin/$program"
+  { echo '#!/opt/venv/bin/python3'; sed -n '/^import/,$p' "/opt/patroni/bin/$program"; } \\
+    >"/usr/local/bin/$program"
   chmod 755 "/usr/local/bin/$program"
 done
 cat >/etc/systemd/system/patroni.service <<'UNIT'
@@ -106,8 +109,8 @@ def _build(target: Path, below: Path, locked: str) -> None:
     mounts.overlay("etcd-lab-postgres", target, (below,))
     try:
         (root / "etc/resolv.conf").write_text(disk.resolvers())
-        run(["chroot", str(root), "sh"], stdin=_CUSTOMIZE)
         _install_patroni(root / "opt/patroni", locked)
+        run(["chroot", str(root), "sh"], stdin=_CUSTOMIZE)
     finally:
         mounts.unmount_below(root)
 

@@ -6,8 +6,9 @@ from dataclasses import replace
 
 import pytest
 
+from dev.clients.patroni_layouts import LAYOUTS
 from etcd_component.advice import database_servers
-from tests.database_servers import LAYOUTS, is_as_demanded
+from tests.database_servers import is_as_demanded
 from tests.docs.pages import ROOT
 from tests.unit.demotions import PG, SECOND, planned, said, used
 from tests.unit.models import with_all
@@ -59,7 +60,7 @@ def values(tmp_path_factory):
 
 def install(root, layout, in_effect, unused):
     """Each server also has the link `etcd.yml`, which earlier manuals asked for."""
-    given, file = (root / each for each in LAYOUTS[layout])
+    given, file = (root / each[1:] for each in (LAYOUTS[layout].argument, LAYOUTS[layout].file))
     (root / "etc/patroni/etcd").mkdir(parents=True)
     for name in ("etcd/patroni.yml", "dcs.yml", "patroni.yml.old"):
         (root / "etc/patroni" / name).write_text(SECTIONS["Debian"].format(**unused))

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from dev.clients.patroni import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, Pair
+from dev.clients.patroni import CERTIFICATES, NUMBERS, SHORT_TIMES, VIP_CERTIFICATES, Pair
+from dev.clients.patroni_layouts import DIRECTORY
 from dev.clients.rows import writing_rows
 from dev.driver.stack import Stack
 from dev.lab import Lab
@@ -42,6 +43,32 @@ def start_cluster_and_pair(project, pair, directory, **config):
     return stack
 
 
+def client_with_hosts(pair, layout=DIRECTORY):
+    """Return Patroni's client with the pair as its `hosts`."""
+    config = {} if layout.is_directory else {"config": layout.argument}
+    return CLIENTS["pg-main"] | {"hosts": pair.addresses} | config
+
+
+def start_with_hosts(project, pair, size=3, **config):
+    """Start etcd, and a new Patroni on a directory that an update has filled; return the stack."""
+    stack = project.running(inventory(pair.lab, size))
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES | config)
+    stack.edit(etcd_clients={"pg-main": client_with_hosts(pair)})
+    stack.up()
+    pair.start_patroni()
+    return stack
+
+
+def start_as_installed(project, pair, layouts, directory):
+    """Start etcd, and a Patroni that its installer has connected to it; return the stack."""
+    stack = project.stack(inventory(pair.lab, 3, etcd_clients={"pg-main": CLIENTS["pg-main"]}))
+    stack.up()
+    stack.client("pg-main", directory / "pg-main", "--at", CERTIFICATES)
+    pair.configure(layouts, directory / "pg-main", **SHORT_TIMES)
+    pair.start_patroni()
+    return stack
+
+
 @contextmanager
 def same_primary(pair):
     """Write rows meanwhile. No row may be lost, and no PostgreSQL may restart or change its role.
@@ -55,7 +82,8 @@ def same_primary(pair):
         for _ in range(2):
             pair.wait_for_contact()
         pair.assert_replicating(leader)
-        pair.wait_for_vip_on(leader)
+        if pair.has_vip_manager:
+            pair.wait_for_vip_on(leader)
     assert {*rows.values()} == {leader}
     assert postgres_processes(pair) == before, pair.journals(100)
 

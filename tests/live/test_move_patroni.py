@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from dev.clients.patroni import _OWN_SETTINGS, NUMBERS
+from dev.clients.patroni import NUMBERS
 from dev.nodes.inspection import shell
 from tests import debian_etcd, documented
 from tests.dependents import follow_fixes
@@ -86,7 +86,7 @@ def start_patroni(pair, section, old=OLD):
     lab = pair.lab
     hosts = ",".join(f"{lab.naming.address(number)}:2379" for number in old)
     for number in NUMBERS:
-        own = _OWN_SETTINGS.format(number=number, address=lab.naming.address(number))
+        own = pair.own_settings(number)
         config = f"scope: main\n{section}:\n  hosts: {hosts}\n{own.replace('/pair', '/15/main')}"
         script = "mkdir -p /etc/patroni; cat >/etc/patroni/config.yml; systemctl start patroni"
         shell(lab, number, script, stdin=config)

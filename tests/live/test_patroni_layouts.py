@@ -5,9 +5,10 @@ import re
 import pytest
 
 from dev.clients.gateway import Access
-from dev.clients.patroni import CERTIFICATES, PATRONI, SHORT_TIMES
+from dev.clients.patroni import CERTIFICATES, SHORT_TIMES
+from dev.clients.patroni_layouts import AUTOBASE, PIGSTY
 from etcd_component.advice.database_servers import TRY_LOGIN
-from tests.database_servers import LAYOUTS, is_as_demanded
+from tests.database_servers import is_as_demanded
 from tests.live.patroni_operator import UNTOUCHED, Operator
 from tests.live.patroni_pair import (
     CLIENTS,
@@ -22,16 +23,16 @@ __all__ = ["pair"]
 pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
 
 FILE = "/etc/patroni/patroni.yml"
-WRITE = f"cat {PATRONI}/postgresql.yml {CERTIFICATES}/patroni.yml >{FILE}"
+WRITE = f"cat /root/own.yml {CERTIFICATES}/patroni.yml >{FILE}"
 
 
-def move_to_one_file(pair, name, layout):
+def move_to_one_file(pair):
     """The link to the client's file stays beside it, where Patroni no longer reads it."""
-    file, unit = "/" + LAYOUTS[layout][1], "/etc/systemd/system/patroni.service"
-    if file != FILE:
-        pair.run_on(name, f"mkdir -p $(dirname {file}) && ln -s {file} {FILE}")
-    pair.run_on(name, f"{WRITE} && sed -i 's,{PATRONI}$,{FILE},' {unit} && systemctl daemon-reload")
-    pair.restart_patroni(name)
+    pair.run_on_both(f"mv {FILE} /root/own.yml")
+    pair.configure((PIGSTY, AUTOBASE))
+    pair.run_on_both(WRITE)
+    for name in leader_and_replica(pair):
+        pair.restart_patroni(name)
 
 
 def test_a_new_login_is_checked_where_patroni_reads_it(pair, project, connect, tmp_path):
@@ -44,8 +45,7 @@ def test_a_new_login_is_checked_where_patroni_reads_it(pair, project, connect, t
         operator.follow(re.search("`patronictl pause[^`]*`", stack.preview().text)[0])
         assert "patronictl pause" not in stack.preview().text
         operator.undo()
-        for name, layout in zip(servers, ("Pigsty", "Autobase"), strict=True):
-            move_to_one_file(pair, name, layout)
+        move_to_one_file(pair)
         operator.follow("`patronictl resume` until it prints Success")
 
         operator.client = "pg-next"
