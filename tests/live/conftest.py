@@ -25,7 +25,7 @@ from tests.conftest import lab_of_this_process, live_unit
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
 NODES = 5
 LONG = (
-    *("story", "walk", "pairs", "patroni", "readme", "released", "addresses"),
+    *("delivery", "story", "walk", "pairs", "patroni", "readme", "released", "addresses"),
     *("patroni_edits", "members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),

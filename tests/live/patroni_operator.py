@@ -51,7 +51,7 @@ class Operator:
 
     def up(self, **edit):
         self.stack.edit(**edit)
-        self.output = self.stack.up().text
+        self.output = self.stack.up(seconds=600).text
         self._applied = self.stack.config
         return self.output
 

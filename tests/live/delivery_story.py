@@ -1,0 +1,106 @@
+"""Edits of a stack whose Patroni has `hosts`. What they did is read on the servers and in etcd."""
+
+import re
+import time
+from contextlib import ExitStack
+
+from dev.clients.bystander import without_resets
+from etcd_component.advice.database_servers import (
+    FIND_CONFIGURATION,
+    show,
+    show_certificate,
+    show_trusted,
+)
+from tests.live.patroni_operator import Operator
+from tests.live.patroni_pair import KEY
+from tests.live.status import read_status
+
+HAND_WORK = re.compile(
+    r"etcd-cluster client|patronictl|systemctl|\bcopy\b|must show|demotes|resets the|without proof",
+    re.IGNORECASE,
+)
+_FILES = "find -L /etc/patroni /pg/cert -type f -printf '%p %i %T@\\n' | sort"
+
+
+class Story(Operator):
+    def read(self, command):
+        """Return the output of a command that changes nothing. Both servers must agree."""
+        (output,) = {*self.pair.run_on_both(f"{FIND_CONFIGURATION}; {command}")}
+        return output
+
+    @property
+    def login(self):
+        return self.read(show("username")), self.read(show("password"))
+
+    @property
+    def users(self):
+        return {*self._connect(self.stack)("user", "list").split()}
+
+    def is_accepted(self, login):
+        variables = dict(zip(("ETCDCTL_USER", "ETCDCTL_PASSWORD"), login, strict=True))
+        return self._connect(self.stack).run("get", KEY, **variables).returncode == 0
+
+    def update(self, *, reloads=False, **edit):
+        """Apply an edit that must reset no connection, and leave nothing to do by hand."""
+        before, began = self.pair.reloads(), time.monotonic()
+        with ExitStack() as watching:
+            for number in self.pair.numbers:
+                members = self._applied["inventory"]["etcd"]["hosts"]
+                watching.enter_context(without_resets(self.pair.lab, number, members))
+            output = self.up(**edit)
+        print(f"{edit}, {time.monotonic() - began:.0f} s:{output.rpartition('Diagnostics:')[2]}")
+        assert not HAND_WORK.findall(output.partition("\nOutputs:")[0]), output
+        after = self.pair.reloads()
+        assert [new > old for new, old in zip(after, before, strict=True)] == [reloads] * 2
+
+    def change_password(self):
+        former, users = self.login, self.users
+        self._raise("password_generation")
+        self.update(reloads=True)
+        self.assert_replaced(former)
+        assert self.users == users
+
+    def rename(self):
+        former, paths = self.login, self.read(show("cert"))
+        edit = self.renamed()
+        (self.client,) = edit["etcd_clients"].keys() - self.clients.keys()
+        self.update(reloads=True, **edit)
+        self.assert_replaced(former)
+        assert self.read(show("cert")) == paths
+
+    def assert_replaced(self, former):
+        login = self.login
+        assert login[0] == self.client
+        assert (self.is_accepted(former), self.is_accepted(login)) == (False, True)
+
+    def renew(self):
+        serial = self.read(show_certificate("serial"))
+        self._raise("cert_generation")
+        self.update()
+        assert self.read(show_certificate("serial")) != serial
+
+    def rotate_ca(self):
+        self.update(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
+        assert self.read(show_trusted()).count("Subject:") == 2
+        self.update(etcd_ca_signing=2)
+        assert "etcd-ca-2" in self.read(show_certificate("issuer"))
+        self.update(etcd_ca_trusted=[2])
+        assert self.read(show_trusted()).count("Subject:") == 1
+
+    def replace_member(self, seq):
+        """Replace one of the first three members by one on a machine that Patroni never knew."""
+        config, lab = self.stack.config, self.pair.lab
+        hosts = config["inventory"]["etcd"]["hosts"]
+        del hosts[lab.address(seq - 1)]
+        hosts[lab.address(seq + 2)] = {"etcd_seq": seq + 3}
+        self.stack.write(config)
+        self.update()
+
+    def change_nothing(self):
+        files = self.pair.run_on_both(_FILES)
+        self.update()
+        assert self.pair.run_on_both(_FILES) == files
+
+    def findings(self):
+        """Return what the status says of the clients' servers."""
+        return read_status(self.stack).cluster["clients"]["findings"]
