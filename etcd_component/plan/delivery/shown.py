@@ -1,0 +1,336 @@
+"""The rule for whether the servers of a client are shown to use a new login, certificate or CA.
+
+An update, its review and the status all ask it. What was not seen is never shown.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from enum import Enum, Flag, auto
+
+from etcd_component.advice.clients import KUBERNETES, PATRONI, VIP_MANAGER
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.model import Client
+from etcd_component.model.words import join_words
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.protocol import delivery
+from etcd_component.shared.protocol.delivery import Program, Report, Settings
+from etcd_component.state.records.handover import Handover
+
+Reports = Mapping[str, Report]
+"""What one client has on its servers, by their addresses."""
+
+
+class Successor(Flag):
+    """What must be in use before its predecessor stops working."""
+
+    LOGIN = auto()
+    CERTIFICATE = auto()
+    TRUST = auto()
+
+
+class Reason(Enum):
+    """Why a server is not shown."""
+
+    NO_ANSWER = auto()
+    UNLISTED = auto()
+    """It is a live member, and none of the client's servers was seen to run it."""
+    UNKNOWN_SERVERS = auto()
+    """Patroni's keys or the Outputs in `hosts` are unknown, so there may be further servers."""
+    OUTDATED = auto()
+    """It lacks the successor, which the next update delivers."""
+    UNDELIVERABLE = auto()
+    OVERRIDDEN = auto()
+    NEEDS_RESTART = auto()
+    LOGIN_FAILS = auto()
+    NOT_RELOADED = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """One server, or one program on it, that is not shown."""
+
+    server: str
+    """Its address, or the name of a member that is not listed. Empty if no server is known."""
+    reason: Reason
+    text: str
+    """A clause that names the server."""
+    remedy: Remedy
+    """What to do before the next update; empty if that update is enough."""
+    prefixes: tuple[str, ...] = ()
+    """The scopes that may depend on it."""
+
+    def __str__(self) -> str:
+        return self.text + "; " + self.remedy if self.remedy else self.text
+
+
+_PARTS = {
+    delivery.USER: Successor.LOGIN,
+    delivery.PASSWORD: Successor.LOGIN,
+    delivery.CERTIFICATE: Successor.CERTIFICATE,
+    delivery.TRUST: Successor.TRUST,
+}
+_PROGRAMS = {PATRONI: "Patroni", VIP_MANAGER: "vip-manager"}
+
+
+def obstacles(
+    client: Client,
+    reports: Reports,
+    reading: Reading,
+    accepted: Collection[str],
+    successor: Successor,
+    *,
+    others: Iterable[Report] = (),
+) -> list[Obstacle]:
+    """Return what keeps the predecessor valid; nothing if it may end.
+
+    `accepted` is `etcd_accept_demotion`. `others` are the reports of the cluster's other clients,
+    whose servers may run members of the same scopes.
+    """
+    found = unshown(client, reports, reading, successor, others=others)
+    return [each for each in found if not is_waived(each, reading, accepted)]
+
+
+def unshown(
+    client: Client,
+    reports: Reports,
+    reading: Reading,
+    successor: Successor,
+    *,
+    others: Iterable[Report] = (),
+) -> list[Obstacle]:
+    """Return all obstacles, also those of scopes that are paused or whose demotion is accepted."""
+    listed = [each.address for each in client.delivery.servers] if client.delivery else []
+    unasked = Report(client.name, "it was not asked", has_answered=False)
+    reports = dict.fromkeys(listed, unasked) | {**reports}
+    scopes = scopes_of(client.kind, client.permission.key, reading)
+    found = [
+        replace(each, prefixes=each.prefixes or _served_by(address, client, scopes))
+        for address, report in reports.items()
+        for each in _of_server(client, address, report, successor)
+    ]
+    if client.delivery and not client.delivery.is_complete:
+        text = f"some `hosts` of {client.name} are unknown"
+        found.append(_obstacle("", Reason.UNKNOWN_SERVERS, text, "let their resources succeed"))
+    if client.kind == PATRONI:
+        found += _of_keys(client.permission.key, reading)
+        found += _of_members(client, reports, scopes, [*others])
+    every = _all_prefixes(client, reports, scopes)
+    return [replace(each, prefixes=each.prefixes or every) for each in found]
+
+
+def without_successor(
+    handover: Handover, successors: Sequence[Client], reading: Reading, accepted: Collection[str]
+) -> list[Obstacle]:
+    """Return an obstacle for each live scope of a retired client that no successor covers."""
+    keys = tuple(each.permission.key for each in successors)
+    if handover.kind != PATRONI or handover.keys.startswith(keys):
+        return []
+    found = [replace(each, prefixes=(handover.keys,)) for each in _of_keys(handover.keys, reading)]
+    for scope in scopes_of(PATRONI, handover.keys, reading):
+        if scope.servers and not scope.prefix.startswith(keys):
+            text = f"scope {scope.name} may still use {handover.client}"
+            fix = f"declare a client with `hosts` for {scope.prefix}"
+            found.append(_obstacle("", Reason.UNLISTED, text, fix, scope.prefix))
+    return [each for each in found if not is_waived(each, reading, accepted)]
+
+
+def is_waived(obstacle: Obstacle, reading: Reading, accepted: Collection[str]) -> bool:
+    """Tell whether each scope that may depend on the server is paused or may be demoted."""
+    return bool(obstacle.prefixes) and all(
+        is_accepted(each, accepted) or _is_paused(each, reading) for each in obstacle.prefixes
+    )
+
+
+def scopes_of(kind: str, keys: str, reading: Reading) -> list[Scope]:
+    """Return the scopes that a client with this prefix or key may run or follow."""
+    if kind == VIP_MANAGER:
+        return [each for each in reading.scopes if keys.startswith(each.prefix)]
+    return [each for each in reading.scopes if kind == PATRONI and each.prefix.startswith(keys)]
+
+
+def own_programs(reports: Iterable[Report]) -> list[Program]:
+    """Return the programs that use this cluster, and neither another etcd nor other keys."""
+    return [each for report in reports for each in report.programs if not each.is_foreign]
+
+
+def _is_paused(prefix: str, reading: Reading) -> bool:
+    scope = None if reading.is_stale else reading.scope(prefix)
+    return bool(scope and scope.stays_paused and (scope.is_paused or scope.is_live))
+
+
+def _served_by(address: str, client: Client, scopes: Sequence[Scope]) -> tuple[str, ...]:
+    if client.kind != PATRONI:
+        return ()
+    return tuple(s.prefix for s in scopes if any(address in each.hosts for each in s.servers))
+
+
+def _all_prefixes(client: Client, reports: Reports, scopes: Sequence[Scope]) -> tuple[str, ...]:
+    keys = client.permission.key
+    if client.kind != PATRONI:
+        return (keys.removesuffix("leader"),) if client.kind == VIP_MANAGER else ()
+    known = {each.prefix for each in scopes}
+    known |= {each.prefix for each in own_programs(reports.values()) if each.prefix}
+    return tuple(sorted(known)) or (keys,)
+
+
+def _obstacle(server: str, reason: Reason, text: str, fix: str = "", prefix: str = "") -> Obstacle:
+    remedy = by_hand(Action.OTHER, fix) if fix else Remedy("")
+    return Obstacle(server, reason, text, remedy, (prefix,) if prefix else ())
+
+
+# ---- the servers
+
+
+def _of_server(
+    client: Client, address: str, report: Report, successor: Successor
+) -> Iterator[Obstacle]:
+    if not report.has_answered:
+        fix = f"bring it back, or delete it from the `hosts` of {client.name} if it is gone"
+        text = f"{address} does not answer ({report.error})"
+        yield _obstacle(address, Reason.NO_ANSWER, text, fix)
+    elif programs := own_programs([report]):
+        for program in programs:
+            if found := _of_program(client, address, program, report.error, successor):
+                prefix = program.prefix if client.kind == PATRONI else ""
+                yield _obstacle(address, *found, prefix)
+    elif report.error:
+        yield _obstacle(address, Reason.UNDELIVERABLE, f"{address}: {report.error}")
+    # Any Patroni that runs unseen is found by its key, but another program leaves no trace.
+    elif client.kind != PATRONI or report.settings.certificate:
+        if lacks := _lacks(report.settings, successor):
+            yield _obstacle(address, Reason.OUTDATED, f"{address} {lacks}")
+        elif client.kind != PATRONI and (error := report.settings.login_error):
+            yield _obstacle(address, *_failed_login(address, error))
+
+
+def _of_program(
+    client: Client, address: str, program: Program, error: str, successor: Successor
+) -> tuple[Reason, str, str] | None:
+    """Return the first reason that applies, with its text and its fix."""
+    name = _PROGRAMS.get(client.kind, program.unit or client.name)
+    who = f"{name} on {address}" if program.is_running else f"the stopped {name} on {address}"
+    settings, lacks = program.settings, _lacks(program.settings, successor)
+    has_other_paths = client.kind == PATRONI and program.is_running and program.needs_restart
+    if lacks and program.overrides:
+        fix = f"remove {join_words(program.overrides)} there"
+        if program.is_running:
+            fix += f". For a variable or a flag, also {_restart(client, program)}"
+        return Reason.OVERRIDDEN, f"{who} {lacks}, because other settings override it", fix
+    if lacks and (problem := program.problem or error):
+        return Reason.UNDELIVERABLE, f"{who} {lacks}: {problem}", ""
+    if has_other_paths:
+        text = f"{who} was started with other paths of its certificates"
+        return Reason.NEEDS_RESTART, text, _restart(client, program)
+    if lacks:
+        return Reason.OUTDATED, f"{who} {lacks}", ""
+    if settings.login_error or (program.is_running and not settings.login_works):
+        return _failed_login(who, settings.login_error or error)
+    return _of_process(client, who, program, error, successor) if program.is_running else None
+
+
+def _of_process(
+    client: Client, who: str, program: Program, error: str, successor: Successor
+) -> tuple[Reason, str, str] | None:
+    """Patroni reads certificates and CAs for each connection, an API server only the former."""
+    cause = f" ({error})" if error else ""
+    if client.kind == PATRONI:
+        if Successor.LOGIN in successor and not program.has_loaded_login:
+            return Reason.NOT_RELOADED, f"{who} was not seen to reload its new login{cause}", ""
+        return None
+    rereads = client.kind == KUBERNETES and successor == Successor.CERTIFICATE
+    if not program.needs_restart or rereads:
+        return None
+    is_automatic = client.delivery and client.delivery.restart
+    fix = f"{_restart(client, program)}, or turn `restart` on for {client.name}"
+    text = f"{who} has not restarted with its new files{cause}"
+    return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
+
+
+def _lacks(settings: Settings, successor: Successor) -> str:
+    parts = [part for part, of in _PARTS.items() if of in successor and part in settings.differs]
+    if parts:
+        return f"lacks the new {join_words(parts)}"
+    return "" if settings.certificate else "has no certificate that could be read"
+
+
+def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
+    if not error:
+        return Reason.LOGIN_FAILS, f"no login was tried for {who}", ""
+    fix = "make sure that it can read its files and reach the members"
+    return Reason.LOGIN_FAILS, f"a login with the settings of {who} fails ({error})", fix
+
+
+def _restart(client: Client, program: Program) -> str:
+    restart = f"run `systemctl restart {program.unit}` there" if program.unit else "restart it"
+    if client.kind != PATRONI:
+        return restart
+    patronictl = f"patronictl -c {program.config}" if program.config else "patronictl"
+    return (
+        f"pause it with `{patronictl} pause --wait`, {restart}, and `resume` once `list` shows"
+        " every member and the Leader"
+    )
+
+
+# ---- Patroni's keys
+
+
+def _of_keys(keys: str, reading: Reading) -> Iterator[Obstacle]:
+    if reading.error or reading.is_stale:
+        fix = "correct what `etcd-cluster status` reports"
+    elif _may_hide_scopes(keys, reading):
+        fix = "give each scope a client with its exact prefix"
+    else:
+        return
+    text = f"Patroni's keys do not show which servers run ({reading.doubt})"
+    yield _obstacle("", Reason.UNKNOWN_SERVERS, text, fix)
+
+
+def _may_hide_scopes(keys: str, reading: Reading) -> bool:
+    """The search reads a declared prefix by itself, so only a crowd within that can hide one."""
+    return not reading.scope(keys) and any(each.startswith(keys) for each in reading.skipped)
+
+
+def _of_members(
+    client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[Report]
+) -> Iterator[Obstacle]:
+    """Find the members by name, because they may advertise other addresses than `hosts` has."""
+    silent = {address for address, each in reports.items() if not each.has_answered}
+    programs = own_programs(reports.values())
+    programs += (
+        each
+        for each in own_programs(report for report in others if report.client != client.name)
+        if each.has_loaded_login and each.settings.user and not _has_foreign_identity(each)
+    )
+    for scope in scopes:
+        for member in scope.servers:
+            is_found = any(_accounts_for(each, scope, member) for each in programs)
+            if not is_found and silent.isdisjoint(member.hosts):
+                yield _unlisted(client, reports, scope, member)
+
+
+def _has_foreign_identity(program: Program) -> bool:
+    return not {delivery.USER, delivery.CERTIFICATE}.isdisjoint(program.settings.differs)
+
+
+def _accounts_for(program: Program, scope: Scope, member: Server) -> bool:
+    """A key outlives its Patroni for `ttl`, but one that is still renewed has another process."""
+    has_ended = scope.is_silent(member) or member.state == "stopped"
+    is_same = (program.prefix, program.name) == (scope.prefix, member.name)
+    return is_same and (program.is_running or has_ended)
+
+
+def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> Obstacle:
+    at = f" ({join_words(member.hosts)})" if member.hosts else ""
+    text = f"{member.name}{at} is a live member of scope {scope.name}"
+    fix = "add its server there"
+    if address := next((each for each in member.hosts if each in reports), ""):
+        problems = [each.problem for each in reports[address].programs if each.problem]
+        text += ", but its Patroni was not found there" + "".join(f" ({p})" for p in problems)
+        fix = f"check `unit` and `config` of {client.name}, or wait {scope.ttl} s if it has stopped"
+    elif all(each.has_answered for each in reports.values()):
+        text += f" that the `hosts` of {client.name} lack"
+    else:
+        text += f", and runs on none of the `hosts` of {client.name} that answered"
+        fix += " if it is missing"
+    return _obstacle(address or member.name, Reason.UNLISTED, text, fix, scope.prefix)
