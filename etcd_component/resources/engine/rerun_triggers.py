@@ -228,6 +228,14 @@ class RerunTriggers:
         before = self._inputs.uploads.get(name)
         return before.path if before else ""
 
+    def deletes_here(self, name: str) -> bool | None:
+        """Return whether a Command's deletion runs on this machine; None if it runs nothing."""
+        before = self._inputs.commands.get(name)
+        if before is None or not before.delete:
+            return None
+        login = before.login
+        return login is not None and (login.host, login.port) == (self.login.host, self.login.port)
+
     def has_command(self, name: str) -> bool:
         """Whether the state has a Command, which stays only if it is registered again."""
         return name in self._inputs.commands

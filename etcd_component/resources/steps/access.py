@@ -14,9 +14,11 @@ from etcd_component.model import Role, User, resource_names
 from etcd_component.render import access
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import random_values
+from etcd_component.resources.guards import hold
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.resources.steps.root_password import login_line
+from etcd_component.shared.access.names import besides
 
 
 def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
@@ -96,7 +98,8 @@ class DeclaredAccess:
             password = passwords.get(user.name, pulumi.Output.from_input(""))
             content = password.apply(functools.partial(_user_line, user))
             self._remove_on_delete("user", user.name, content)
-        if self.done or cluster.settings.unmanaged_access == "remove":
+        self._deletes_held = self._retire_held()
+        if self.done or self._deletes_held or cluster.settings.unmanaged_access == "remove":
             created = self._create_all(passwords)
             # Clients must not get a password before etcd accepts it.
             self.passwords = {
@@ -112,6 +115,25 @@ class DeclaredAccess:
         """
         delete = _command(self._steps, f"drop-{kind}", ("--name", name))
         self._run(f"{kind}-{name}", content, delete=delete)
+
+    def _retire_held(self) -> bool:
+        """Return whether the engine deletes the Command of a held user or role on the first voter.
+
+        On a former first voter, which may leave with an older agent, no hold would protect them.
+        Such a Command stays for this update, and loses its script: the release does its work.
+        """
+        steps, cluster = self._steps, self._steps.cluster
+        held = steps.plan.delivery.hold
+        retired = {
+            "role": besides(held.roles, (each.name for each in cluster.all_roles)),
+            "user": besides(held.users, (each.name for each in cluster.all_users)),
+        }
+        names = [f"{cluster.name}-{kind}-{name}" for kind in retired for name in retired[kind]]
+        here = {name: steps.machine.reruns.deletes_here(name) for name in names}
+        for name in names:
+            if here[name] is False:
+                steps.machine.run(name, create=None, opts=self._opts)
+        return any(here.values())
 
     def _create_all(self, passwords: dict[str, pulumi.Output[str]]) -> pulumi.Resource:
         cluster = self._steps.cluster
@@ -136,11 +158,26 @@ class DeclaredAccess:
             depends_on=sdk.by_urn(self.done[-1:]),
             replace_with=None if create is None else list(self.done),
         )
-        command = self._steps.machine.run(
-            f"{self._steps.cluster.name}-{name}",
+        steps, held = self._steps, self._steps.plan.delivery.hold
+        name = f"{steps.cluster.name}-{name}"
+        stdin = pulumi.Output.concat(steps.context.root.logins, *lines)
+        if create is not None and (held.users or held.roles):
+            after = after.merge(
+                hold.before(
+                    steps,
+                    name,
+                    create,
+                    stdin,
+                    after=self.enabled,
+                    takes_away=True,
+                    even_if_idle=self._deletes_held,
+                )
+            )
+        command = steps.machine.run(
+            name,
             create=create,
             delete=delete,
-            stdin=pulumi.Output.concat(self._steps.context.root.logins, *lines),
+            stdin=stdin,
             opts=pulumi.ResourceOptions.merge(self._opts, after),
         )
         self.done.append(command)

@@ -8,7 +8,7 @@ would end up with different data.
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +18,7 @@ from pulumi_command import remote
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import RESTORE_STEPS, Step
-from etcd_component.plan.types import RestorePlan
+from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
 from etcd_component.render.backup import settings, stores
@@ -26,6 +26,8 @@ from etcd_component.resources.engine import ordering
 from etcd_component.resources.steps import restore_readings
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Instance
+from etcd_component.shared.access.hold import interim_user
+from etcd_component.shared.restore.login import Login
 from etcd_component.shared.restore.sources import OWN
 
 
@@ -120,7 +122,7 @@ def _prepare(
 
     # Secret, since the password is.
     def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:
-        users = [*map(asdict, access.logins(cluster.all_roles, cluster.all_users, of_users))]
+        users = [*map(asdict, _logins(context.plan, of_users))]
         login = {**root_certificate.issue(key, now), "password": password}
         # This machine's clock: that of a node which was just installed may be far off.
         return json.dumps({**secrets, "root": login, "logins": users, "now": now})
@@ -129,6 +131,26 @@ def _prepare(
     known = pulumi.Output.all(root.password, secret, context.now, dict(passwords))
     stdin = known.apply(lambda values: document(*values))
     return _run(first, "restore-prepare", wanted, after, *source, stdin=stdin)
+
+
+def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[Login]:
+    """Return the declared logins, and those that servers may still use during a handover.
+
+    The switch corrects the held ones by the members' current data, if any is left.
+    """
+    cluster = plan.cluster
+    declared = access.logins(cluster.all_roles, cluster.all_users, passwords)
+    logins = {each.name: each for each in declared}
+    for handover in plan.delivery.handovers.unfinished:
+        if not handover.passwords:
+            continue
+        user = handover.client
+        if user in logins:
+            logins[interim_user(user)] = replace(logins[user], name=interim_user(user))
+        heirs = [each for each in declared if each.name in {user, *handover.successors}]
+        roles = {role: granted for each in heirs for role, granted in each.roles.items()}
+        logins[user] = Login(user, {"password": handover.passwords[0]}, roles)
+    return [*logins.values()]
 
 
 def _back_up(

@@ -59,7 +59,7 @@ class Instance(pulumi.ComponentResource):
         certificate = context.plan.pki.certificates.members[model.name]
         self.identity = None if keeps else context.pki.issue(certificate, child)
         self.certified = files.certificate(
-            steps, self.identity, steps.after(ready).merge(certificate_order)
+            steps, self.identity, checked, steps.after(ready).merge(certificate_order)
         )
         # These ask the others about their versions, who accept a new address only in a certificate.
         admitted = [self.certified] if plan.is_moving else []

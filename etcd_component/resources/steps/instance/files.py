@@ -10,6 +10,7 @@ from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
 from etcd_component.resources.engine import ordering
+from etcd_component.resources.guards import hold
 from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.resources.steps.pki import Identity
 from etcd_component.resources.steps.root_password import login_line
@@ -82,7 +83,7 @@ def binary(
 
 
 def certificate(
-    steps: Steps, identity: Identity | None, opts: pulumi.ResourceOptions
+    steps: Steps, identity: Identity | None, checked: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> pulumi.Resource:
     """Install certificate and key, the CAs, the CRL and the keys of auth tokens.
 
@@ -99,8 +100,12 @@ def certificate(
     # The CRL itself is on standard input, which a preview does not show.
     revoked = pki.revoked.apply(lambda entries: [("--revoked", str(each)) for each in entries])
     keep = [] if identity else ["--keep-certificate"]
-    text = pulumi.Output.all(**files).apply(join_sections)
-    return steps.run("tls", *keep, more=revoked, stdin=pulumi.Output.secret(text), opts=opts)
+    stdin = pulumi.Output.secret(pulumi.Output.all(**files).apply(join_sections))
+    name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
+    # A restore runs this step too, and so learns of the held users.
+    revokes = bool(steps.plan.delivery.hold.serials)
+    held = hold.before(steps, name, create, stdin, after=checked, takes_away=revokes)
+    return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))
 
 
 def config(

@@ -83,11 +83,10 @@ class Steps:
         step: Step,
         *options: str | Sequence[str],
         opts: pulumi.ResourceOptions,
-        more: pulumi.Output[Options] | None = None,
         stdin: pulumi.Input[str] | None = None,
     ) -> remote.Command:
         """Register a step that runs the agent's command of the same name."""
-        create = self.command(step, *options, more=more)
+        create = self.command(step, *options)
         return self.machine.run(self.name(step), create=create, stdin=stdin, opts=opts)
 
     def freeze(self, *steps: Step) -> None:

@@ -1,0 +1,93 @@
+"""The guard that places a hold on a member before a step could take something away from a client.
+
+It is no Command and changes no input, so saved plans hold. It connects only to a machine on which
+such a step is about to run, so one that is down fails no update that would succeed without it.
+"""
+
+import asyncio
+import json
+from collections.abc import Sequence
+from dataclasses import asdict
+
+import pulumi
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text, render
+from etcd_component.model import Login
+from etcd_component.remote_agent.command_line import proves
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.instance.steps import Steps
+from etcd_component.shared.access.hold import Hold
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect import nodes
+
+_SECONDS = 150
+"""This timeout exceeds the time limit of `hold`."""
+
+
+def before(
+    steps: Steps,
+    name: str,
+    create: pulumi.Input[str],
+    stdin: pulumi.Input[str],
+    *,
+    after: pulumi.Resource,
+    takes_away: bool,
+    even_if_idle: bool = False,
+) -> pulumi.ResourceOptions:
+    """Return options with which the Command `name` waits for the hold.
+
+    The agent is up to date once `after` is done. If the Command `takes_away` something that is
+    held, a failure ends the program, so that the engine neither runs it nor deletes anything.
+    """
+    hold, model = steps.plan.delivery.hold, steps.model
+    if not hold or model.lost or model.is_absent or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+        return pulumi.ResourceOptions()
+    will_run = steps.machine.reruns.will_run(name, Scripts(create), stdin, ())
+
+    async def placed() -> Sequence[pulumi.Resource]:
+        if failed := await ordering.unfinished([after]).future():
+            return failed
+        # The state records the handovers together with the bundle.
+        await steps.context.pki.bundle.future()
+        line = await steps.command("hold").future()
+        if line and (even_if_idle or await will_run.future()):
+            fault = await asyncio.to_thread(_place, model.node.login, line, hold)
+            if fault and takes_away:
+                raise _error(steps, fault)
+        return []
+
+    return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(placed()))
+
+
+def _place(login: Login, line: str, hold: Hold) -> str:
+    """Return why the hold is not placed; an empty text if it is.
+
+    The installed agent runs the line. So one of an earlier release, which would ignore the hold,
+    fails here.
+    """
+    try:
+        stdin = json.dumps(asdict(hold)).encode()
+        status, stdout, stderr = client.run_once(login, line, stdin, _SECONDS)
+    except (InspectionError, OSError) as error:
+        return str(error)
+    if status:
+        return nodes.failure_reason(login, status, stderr, stdout)
+    return "" if proves(stdout) else "its login did not run the agent"
+
+
+def _error(steps: Steps, fault: str) -> Exception:
+    sdk.show_errors_once()
+    message = Text(
+        "{name}: the update stops here, because this member could not be told to keep the former"
+        " login and certificates of {clients} valid ({fault}). Fix: {fix}",
+        name=steps.model.name,
+        clients=", ".join(each.client for each in steps.plan.delivery.handovers.unfinished),
+        fault=fault,
+        fix=Remedy("correct that, and run {up} for the whole stack", up=UP),
+    )
+    return display.run_error(render(message, steps.cluster.terms))
