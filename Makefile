@@ -1,13 +1,13 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON DIFF NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
+export MONITOR PATRONI SECRETS JSON DIFF NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
 option = $(if $($1),$2="$$$1")
 needed = $(if $($1),"$$$1",$(error make $@ needs $1=...; `make help` has an example))
-run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
+run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
@@ -18,7 +18,7 @@ help:
 
 ##@ The lab: a cluster on Linux nodes of its own on this machine (root on Debian)
 
-## up: start the nodes and create a cluster of three; STACK=one or STACK=five for other sizes, MONITOR=1 for a monitor
+## up: start the nodes and create a cluster of three; STACK=one or STACK=five for other sizes, MONITOR=1 for a monitor, PATRONI=1 for two database servers
 
 lab-up: ## start only the nodes, for your own `pulumi up`
 	@$(run)
@@ -134,7 +134,7 @@ checksums: ## add a release of etcd to the project's checksums: FROM= path or UR
 	@scripts/python
 	@.venv/bin/python -m dev.checksums '$(FROM)'
 
-bench: ## measure durations; AGAINST=0.2: beside that release or commit; FLEET=30: of up to that many nodes, FLEET=3,30: of these alone; BACKUP=100, DEFRAG=1024: of a backup or a defragmentation, in MiB; INVENTORIES=1: of loading large inventories; SCOPES=1: of the status and a rollout under 100 scopes of Patroni
+bench: ## measure durations; AGAINST=0.2: beside that release or commit; FLEET=30: of up to that many nodes, FLEET=3,30: of these alone; BACKUP=100, DEFRAG=1024: of a backup or a defragmentation, in MiB; INVENTORIES=1: of loading large inventories; SCOPES=1: of the status and a rollout under 100 scopes of Patroni; SERVERS=1: of an update with six database servers
 	@dev/bench/run
 
 walk: ## random edits and faults on a real cluster, for MINUTES=10; SEED= repeats the choices, REPLAY=walk.json a failed walk

@@ -56,16 +56,51 @@ lab_environment() {
 	echo 'unset PULUMI_DIY_BACKEND_ZSTD PULUMI_DIY_BACKEND_GZIP'
 }
 
-# lab_nodes STACK : how many nodes the stack's file asks for. They are number 10 and up of a network, without gaps.
+lab_addresses() {
+	sed 's/#.*//' "$root/stacks/Pulumi.$1.yaml" | grep -oE '\b10(\.[0-9]+){3}'
+}
+
+# The database servers of PATRONI=1 are the nodes 40 and 41.
+lab_server='\.4[01]$'
+
+names_servers() {
+	[ -f "$root/stacks/Pulumi.$1.yaml" ] && lab_addresses "$1" | grep -q "$lab_server"
+}
+
+has_servers() {
+	[ -d "$lab/nodes/40" ]
+}
+
+# servers STEP STACK : takes a step of dev/demo.
+servers() {
+	"$venv/bin/python" -m dev.demo "$1" "$lab_name" "stacks/Pulumi.$2.yaml"
+}
+
+start_patroni() {
+	! names_servers "$1" || servers start "$1"
+	[ -z "${PATRONI:-}" ] || servers explain "$1"
+}
+
+# Their Patroni belongs to the destroyed cluster, so the next cluster gets new servers.
+remove_unused_servers() {
+	has_cluster "$lab_states"/*.json || servers remove "$1"
+}
+
+# has_cluster STATE... : whether one of these files has a cluster.
+has_cluster() {
+	grep -qsF '"command:remote:Command"' "$@"
+}
+
+# lab_nodes STACK : how many other nodes the stack's file asks for. They are number 10 and up of a network, without gaps.
 lab_nodes() {
-	sed 's/#.*//' "$root/stacks/Pulumi.$1.yaml" | grep -oE '\b10(\.[0-9]+){3}' | sort -u -t . -k 4 -n | tail -n 1 | awk -F . '{ print $4 - 9 }'
+	lab_addresses "$1" | grep -v "$lab_server" | sort -u -t . -k 4 -n | tail -n 1 | awk -F . '{ print $4 - 9 }'
 }
 
 # require_alone STACK : ends if another stack has a cluster. Two on the same addresses would fail somewhere in the middle.
 require_alone() {
 	for _state in "$lab_states"/*.json; do
 		_other=$(basename "$_state" .json)
-		[ "$_other" = "$1" ] || ! grep -qsF '"command:remote:Command"' "$_state" ||
+		[ "$_other" = "$1" ] || ! has_cluster "$_state" ||
 			fail "The stack $_other has a cluster on the lab's nodes, which $1 needs, too." \
 				"Remove it first: make destroy STACK=$_other"
 	done
@@ -80,6 +115,8 @@ start_lab() {
 	[ "${_nodes:-1}" -le 30 ] ||
 		fail "stacks/Pulumi.$1.yaml has the address of node $((_nodes + 9)), and the lab has 10 to 39. Correct the address."
 	python -m dev.lab --lab "$lab_name" up "${_nodes:-1}" --stack-file "$root/stacks/Pulumi.$1.yaml" ${MONITOR:+--monitor} >&2
+	[ -z "${PATRONI:-}" ] || servers declare "$1"
+	! names_servers "$1" || servers boot "$1"
 	unpack_client # a shell of a former lab still has it on its PATH
 	_lines=$(lab_environment)
 	eval "$_lines"
@@ -100,4 +137,7 @@ create_lab_stack() (
 remove_lab() {
 	"$root/scripts/python"
 	"$venv/bin/python" -m dev.lab --lab "$lab_name" down >&2
+	for _stack in one three five; do
+		! names_servers "$_stack" || servers undeclare "$_stack"
+	done
 }

@@ -24,6 +24,7 @@ from unittest import mock
 
 import yaml
 
+from dev.demo.stack_file import without_client
 from dev.driver import quick, vault
 from dev.driver.run import SECONDS, CommandError, Outcome, Run
 from dev.driver.saved import SavedCluster
@@ -60,6 +61,12 @@ def engine_environment() -> dict[str, str]:
         *("SSH_AUTH", "VAULT_"),
     )
     return {name: value for name, value in variables.items() if not name.startswith(excluded)}
+
+
+def lab_stack_text(name: str, subnet: str) -> str:
+    """Return a stack file of the lab for a subnet, without the client of `make up PATRONI=1`."""
+    text = (CHECKOUT / "stacks" / f"Pulumi.{name}.yaml").read_text()
+    return without_client(text).replace(COMMITTED_SUBNET, f"{subnet}.")
 
 
 @dataclass
@@ -162,10 +169,10 @@ class Project:
     def committed(self, name: str) -> Stack:
         """A new stack with a copy of a committed stack file, on the addresses of this lab."""
         stack = Stack(self, name)
-        text = (CHECKOUT / "stacks" / f"Pulumi.{name}.yaml").read_text()
+        text = lab_stack_text(name, self.lab.naming.subnet)
         # The salt belongs to another passphrase.
         text = re.sub("^encryptionsalt: .*\n", "", text, flags=re.MULTILINE)
-        stack.file.write_text(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
+        stack.file.write_text(text)
         stack.pulumi("stack", "init", stack.name, "--secrets-provider", "passphrase")
         return stack
 

@@ -1,0 +1,1 @@
+"""The database servers of `make up PATRONI=1`."""

@@ -1,0 +1,95 @@
+"""The steps that scripts/lab.sh takes: `python -m dev.demo STEP LAB STACK_FILE`."""
+
+import sys
+from pathlib import Path
+
+from dev.clients.patroni import LINK, PATRONI, Pair
+from dev.clients.patroni_layouts import DIRECTORY
+from dev.demo import stack_file
+from dev.lab import Lab, LabError
+
+_NEXT = """
+Patroni and PostgreSQL are on {first} and {second}. To see them, type:
+
+  make status{stack}
+  python3 -m dev.lab exec {first} -- patronictl -c {configuration} list
+
+To see a delivery, add `password_generation: 2` to their client in {file}, and type:
+
+  make up{stack}"""
+
+
+def _say(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
+
+
+def _both(pair: Pair, condition: str) -> bool:
+    return all(pair.run_on_both(f"! {condition} || echo yes"))
+
+
+def _rewrite(file: Path, text: str, verb: str) -> None:
+    if text != file.read_text(encoding="utf-8"):
+        file.write_text(text, encoding="utf-8")
+        _say(f"{file}: {verb} the client of the lab's Patroni")
+
+
+def declare(pair: Pair, file: Path) -> None:
+    """Add the client to the stack."""
+    text = stack_file.with_client(file.read_text(encoding="utf-8"), pair.addresses)
+    _rewrite(file, text, "added")
+
+
+def undeclare(_: Pair, file: Path) -> None:
+    """Remove the client from the stack."""
+    _rewrite(file, stack_file.without_client(file.read_text(encoding="utf-8")), "removed")
+
+
+def boot(pair: Pair, _: Path) -> None:
+    """Have the servers running. A new one has a Patroni that lacks only its DCS."""
+    pair.lab.up_with_postgres(*pair.numbers)
+    if not _both(pair, f"test -s {DIRECTORY.file}"):
+        pair.configure((DIRECTORY, DIRECTORY), failsafe_mode=True)
+
+
+def start(pair: Pair, file: Path) -> None:
+    """Start Patroni after its first delivery. One that the user has stopped stays stopped."""
+    if _both(pair, "systemctl -q is-enabled patroni"):
+        return
+    if not _both(pair, f"test -e {LINK}"):
+        raise LabError(
+            "Patroni is not started, because a server lacks its files. See the warnings above, and"
+            f" check that `hosts` in {file} has {' and '.join(pair.addresses)}."
+        )
+    _say("Patroni: starting, and waiting for a primary and a replica")
+    pair.start_patroni()
+
+
+def explain(pair: Pair, file: Path) -> None:
+    """Say what to type next."""
+    (first, second), name = pair.addresses, file.stem.removeprefix("Pulumi.")
+    stack = "" if name == "three" else f" STACK={name}"
+    _say(_NEXT.format(first=first, second=second, stack=stack, file=file, configuration=PATRONI))
+
+
+def remove(pair: Pair, _: Path) -> None:
+    """Delete the servers with their databases."""
+    for node in pair.lab.nodes():
+        if node.number in pair.numbers:
+            pair.lab.remove(node.number)
+
+
+def main(step: str, lab: str, file: str) -> int:
+    """Take one step; return the exit status."""
+    steps = {each.__name__: each for each in (declare, undeclare, boot, start, explain, remove)}
+    try:
+        steps[step](Pair(Lab.named(lab, say=_say), stack_file.NUMBERS), Path(file))
+    except (LabError, AssertionError) as error:  # `Pair` asserts that Patroni starts in time.
+        _say(str(error))
+        return 1
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
