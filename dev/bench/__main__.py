@@ -22,6 +22,7 @@ from dev.bench.process import Failed
 from dev.bench.report import as_text, facts_as_text
 from dev.bench.restart import rolling_restart
 from dev.bench.scopes import measure_scopes
+from dev.bench.servers import measure_servers, servers
 from dev.bench.site import CHANGE, SIZES, Site, bench_lab
 from dev.bench.tokens import compare
 from dev.bench.upgrade import TO, upgrade
@@ -55,6 +56,7 @@ def measure_once(site: Site, size: int) -> Figures:
     runs["destroy"] = site.pulumi("destroy", "--yes", "--skip-preview")
     adopted = adoption(site) if size == SIZE else {}
     from_afar = distance.create_from_afar(site) if size == SIZE else {}
+    delivered = servers(site) if size == SIZE else {}
 
     return {
         "bare": plain_ssh,
@@ -66,6 +68,7 @@ def measure_once(site: Site, size: int) -> Figures:
         **defragmented,
         **adopted,
         **from_afar,
+        **delivered,
     }
 
 
@@ -108,12 +111,15 @@ def _instead(arguments: argparse.Namespace) -> str:
     if arguments.defrag:
         with _site() as site:
             return measure_defrag(site, arguments.defrag)
-    if not (arguments.adoption or arguments.scopes or arguments.fleet or arguments.against):
+    single = arguments.adoption or arguments.servers or arguments.scopes
+    if not (single or arguments.fleet or arguments.against):
         return ""
     with _site() as site:
         facts = facts_as_text(machine.facts(site.etcd_version()))
         if arguments.adoption:
             text = measure_adoption(site, arguments.runs)
+        elif arguments.servers:
+            text = measure_servers(site, arguments.runs)
         elif arguments.scopes:
             text = measure_scopes(site, arguments.runs, say, arguments.against or "")
         elif arguments.fleet:
@@ -177,6 +183,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("SCOPES")),
         help="instead, measure the status and a rollout with many scopes of Patroni, or many keys",
+    )
+    parser.add_argument(
+        "--servers",
+        action="store_true",
+        default=bool(os.environ.get("SERVERS")),
+        help="measure only an update without a change, with six database servers and with none",
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()

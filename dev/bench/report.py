@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from dev.bench import adoption, defrag, distance, ratios, upgrade
+from dev.bench import adoption, defrag, distance, ratios, servers, upgrade
 from dev.bench.table import spread, table
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
@@ -16,6 +16,7 @@ _ROWS = (
     *distance.ROWS,
     ("no change, first after the create", "no change", "s"),
     ("no change, once more", "no change again", "s"),
+    *servers.ROWS,
     ("one setting changed", "change", "s"),
     ("  longest gap between writes", "gap_ms", "ms"),
     ("  the same before the change", "quiet_gap_ms", "ms"),

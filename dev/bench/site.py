@@ -13,8 +13,8 @@ import yaml
 from dev.bench.process import Failed, Measured, measure
 from dev.clients.gateway import Access
 from dev.driver.release import with_release
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, Project
-from dev.lab import Lab, LabError, check
+from dev.driver.stack import Project, lab_stack_text
+from dev.lab import Lab, LabError, check, disk, postgres
 from etcd_component import load
 
 SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
@@ -77,8 +77,7 @@ class Site:
         `hosts` adds hosts by number, or variables of existing ones. Each host is on the node of its
         number.
         """
-        text = (CHECKOUT / "stacks" / f"Pulumi.{SIZES[size]}.yaml").read_text()
-        stack = yaml.safe_load(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
+        stack = yaml.safe_load(lab_stack_text(SIZES[size], self.lab.naming.subnet))
         inventory: dict[str, Any] = stack["config"]["etcd:inventory"]
         for group in inventory.values():
             kept = {key: value for key, value in group["vars"].items() if key not in self.omitted}
@@ -148,7 +147,7 @@ class Site:
         return [
             f"{node.number}: {self.lab.exec(node.number, *members).stdout.strip()}"
             for node in self.lab.nodes()
-            if node.running
+            if node.running and disk.selected_system(self.lab.naming, node.number) != postgres.NAME
         ]
 
     def fresh(self, size: int) -> None:
