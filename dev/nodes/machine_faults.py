@@ -24,6 +24,13 @@ mkdir /data/etcd/many
 (cd /data/etcd/many; touch $(seq 200)) 2>/dev/null || :
 systemctl start --no-block etcd
 """
+_FULL = """set -e
+cp -a {0} {0}.moved
+mount -t tmpfs -o size=1m small {0}
+cp -a {0}.moved/. {0}
+rm -r {0}.moved
+! cat /dev/zero >{0}/filler
+"""
 _SILENT_SERVER = """set -e
 [ -e /dev/fuse ] || mknod /dev/fuse c 10 229
 systemd-run -q --unit silent-server sh -c 'exec 3<>/dev/fuse
@@ -75,6 +82,16 @@ def no_inodes(lab: Lab, number: int) -> Iterator[None]:
         yield
     finally:
         shell(lab, number, "rm -r /data/etcd/many")
+
+
+@contextlib.contextmanager
+def full_directory(lab: Lab, number: int, path: str) -> Iterator[None]:
+    """Move a small directory to a disk without a free block. Its files stay on that disk."""
+    shell(lab, number, _FULL.format(path))
+    try:
+        yield
+    finally:
+        shell(lab, number, f"rm {path}/filler")
 
 
 @contextlib.contextmanager

@@ -29,12 +29,11 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = pytest.mark.feature("patroni")
+pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
 
 NEXT = {"pg-next": {"kind": "patroni", "prefix": "/pg/main/"}}
 
 
-@pytest.mark.core
 def test_the_primary_outlasts_new_logins_and_a_rolling_restart(
     pair, nodes, project, connect, tmp_path
 ):
@@ -63,7 +62,6 @@ def test_the_primary_outlasts_new_logins_and_a_rolling_restart(
     assert pair.sql("select text, pg_is_in_recovery() from kept") == "from the beginning|f"
 
 
-@pytest.mark.slow
 def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     pair: Pair, nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -108,7 +106,6 @@ def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     assert pair.sql("select text from kept") == "from the beginning"
 
 
-@pytest.mark.slow
 def test_an_older_patroni_keeps_its_primary_if_the_advice_is_followed(
     pair: Pair, nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
