@@ -7,6 +7,7 @@ from typing import Any
 from etcd_component import model
 from etcd_component.etcd_api.auth import prefix_end
 from etcd_component.model import ROOT
+from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import Permission, covers, parse_permissions
 
@@ -66,9 +67,10 @@ def fetch(call: Call) -> UsersAndRoles:
     )
 
 
-def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles) -> str:
-    """The users and roles that are not declared, such as `user a and role b, c`; empty if none."""
+def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
+    """Return what is neither declared nor held, such as `user a and role b, c`; empty if none."""
     present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
+    present = present.besides(hold.among(present))
     return str(present.besides(Names(tuple(desired.users), tuple(desired.roles))))
 
 

@@ -15,6 +15,7 @@ from etcd_component.model.zones import Zones
 from etcd_component.plan.access import former_files
 from etcd_component.plan.destroy.erased_members import Remains, remains
 from etcd_component.render import desired_state
+from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.protocol.facts import FormerMember
@@ -61,6 +62,8 @@ class Files:
     """The entries that an update was to add to its revocation list, but did not reach it with."""
     services: tuple[str, ...] = ()
     """The optional services for which the state has a step."""
+    hold: Hold = field(default_factory=Hold)
+    """What the cluster's unfinished handovers keep valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -369,6 +372,7 @@ def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
         int(declared.rejoin),
         is_kept="server.crt" not in pki,
         services=applied.services,
+        hold=record.access.handovers.hold,
         defrag=rule_in(applied.defrag_settings),
         missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),
     )

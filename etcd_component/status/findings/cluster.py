@@ -18,6 +18,7 @@ from etcd_component.advice.remedy import (
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.etcd_api.versions import alarm_names_corrupt_member, numbers
+from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.diagnosis.finding_type import (
     Condition,
     FindingType,
@@ -180,7 +181,8 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
         return
     for message in access.differences(desired, actual):
         yield first.repairable(ACCESS, message)
-    if names := access.unmanaged(desired, actual):
+    hold = next((each.files.hold for each in observation.cluster.members if each.files), Hold())
+    if names := access.unmanaged(desired, actual, hold):
         remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
         message = Text("not in the {inventory}: {names}", names=names)
         yield Finding(UNMANAGED, message, remedy, note=True)

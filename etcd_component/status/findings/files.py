@@ -1,5 +1,6 @@
 """This module finds a node's files and helper units that differ from the stack's."""
 
+import base64
 import difflib
 import hashlib
 from collections.abc import Iterator
@@ -8,7 +9,9 @@ from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
+from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.shared.values.parsing import from_base64
 from etcd_component.status.collect.desired import Files
 from etcd_component.status.results import RUN_UPDATE, Finding, Row
 
@@ -46,6 +49,12 @@ REVOCATION_PENDING = FindingType(
     "revocation-pending",
     Section.UPDATE,
     "An update that revokes certificates has not reached this member, so it may still accept them.",
+)
+HOLD = FindingType(
+    "hold",
+    Section.REPAIR,
+    "A member keeps a client's former login or certificate valid, and no update would end that.",
+    hidden_by=Condition.CHANGING_FILES,
 )
 BACKUP_SETTINGS = FindingType(
     "backup-settings",
@@ -106,11 +115,14 @@ def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
     for type_, name, actual, desired in (
         (CA, "the CA bundle (ca.crt)", facts.ca, ca),
         (CERTIFICATE, "the certificate (server.crt)", facts.certificate, certificate),
-        (REVOKED, "the revocation list (revoked.crl)", facts.revoked, files.revoked),
+        (REVOKED, "the revocation list (revoked.crl)", facts.revoked, _revoked(files, facts)),
     ):
         if actual != desired:
             state = "differs from the stack" if actual else "is missing"
             yield row.repairable(type_, f"{name} {state}")
+    if left := facts.hold - files.hold:
+        message = f"it still keeps {left} valid, for a handover that the stack does not have"
+        yield row.repairable(HOLD, message)
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"
         yield Finding(REVOCATION_PENDING, message, RUN_UPDATE, row.name)
@@ -155,6 +167,14 @@ def former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:
         changes = ", ".join(facts.harmless_changes)
         message = f"since the adoption, {changes}; the member does not use these files"
         yield Finding(FORMER_FILES, message, member=row.name, note=True)
+
+
+def _revoked(files: Files, facts: Facts) -> str:
+    """Return the list that the node should have: it may lack the certificates that are held."""
+    if not files.hold.serials:
+        return files.revoked
+    declared, present = from_base64(files.revoked), from_base64(facts.revoked)
+    return base64.b64encode(certificates.sparing(declared, files.hold.serials, present)).decode()
 
 
 def _sha256(text: str) -> str:

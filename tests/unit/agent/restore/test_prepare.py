@@ -2,6 +2,7 @@
 
 import json
 from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -200,6 +201,16 @@ def test_data_without_root_is_prepared_without_a_login(node, etcd):
     etcd.fail("auth/authenticate")
     node.run(FROM_FILE, SECRETS)
     assert etcd.state.prepared_restore
+
+
+@pytest.mark.parametrize("held", ["pg", "another"])
+def test_a_backup_keeps_an_interim_user_only_for_an_open_handover(node, etcd, monkeypatch, held):
+    node.run("hold", json.dumps({"users": [held], "roles": [], "serials": []}))
+    monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: ["pg", "pg+interim-1"])
+    monkeypatch.setattr(prepare.root, "session", session := MagicMock())
+    node.run(FROM_FILE, SECRETS)
+    calls = [each.args[:2] for each in session().__enter__().settle.call_args_list]
+    assert calls == [("auth/user/delete", {"name": "pg+interim-1"})] * (held != "pg")
 
 
 def test_damaged_kept_data_is_refused(node):

@@ -132,6 +132,19 @@ def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
     assert "the user damaged" in capsys.readouterr().out
 
 
+def test_held_logins_are_kept_without_a_scope(joined, edits, monkeypatch):
+    databases.write_member(joined.data / "restore-1/member")
+    joined.run("hold", json.dumps({"users": ["vip"], "roles": [], "serials": []}))
+    users = [{"name": name, "secret": {}, "roles": {}} for name in ("app", "vip", "vip+interim-2")]
+    newer = Reading("etcd-2", 2, [1, 2], revision=8, logins=users)
+    joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
+    admitted = []
+    monkeypatch.setattr(logins, "admit", lambda _, kept: admitted.extend(kept))
+    joined.run(SWITCH)
+    assert [each.name for each in admitted] == ["vip", "vip+interim-2"]
+    edits.assert_not_called()
+
+
 def write_current(joined, keys):
     members = [{"id": 1, "name": "etcd-1", "peerURLs": ["a"]}]
     databases.write_member(joined.data / "member", keys=keys, members=members)
