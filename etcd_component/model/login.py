@@ -59,6 +59,11 @@ class Login:
         return any(hop and hop.first_use and not hop.host_key for hop in (self, self.bastion))
 
     @property
+    def has_alternatives(self) -> bool:
+        """Whether it, or its bastion's login, has several private keys to offer."""
+        return any(hop and hop.alternatives for hop in (self, self.bastion))
+
+    @property
     def first_hop(self) -> tuple[str, int]:
         """Host and port of the first connection: those of the bastion if there is one."""
         first = self.bastion or self

@@ -23,7 +23,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer
 
 _PAUSE_SECONDS = 2.0
-_PAUSE_AFTER_DENIAL = 6.0
+PAUSE_AFTER_DENIAL = 6.0
 """sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
 RUNS_CLOUD_INIT = "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"
 """The arguments of `test` for a machine that cloud-init is still setting up."""
@@ -65,7 +65,7 @@ def ask(
         reasons = ", ".join(f"{each.name} ({delays[each]})" for each in asked)
         say(f"waiting for {reasons}: {waited:.0f} of {asked[0].node.login.boot_seconds} s")
         is_denied = any(answers[each].is_denied for each in asked)
-        stop.wait(_PAUSE_AFTER_DENIAL if is_denied else _PAUSE_SECONDS)
+        stop.wait(PAUSE_AFTER_DENIAL if is_denied else _PAUSE_SECONDS)
 
 
 def _ask(directory: Path, machine: Machine) -> Answer:

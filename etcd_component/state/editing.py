@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from itertools import filterfalse
 from typing import Any
 
-from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.state import backend, formats
 from etcd_component.state.former_inputs import SCRIPTS
@@ -71,7 +71,7 @@ def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, in
         key = hop.host_key and keys.get((hop.host, hop.port), hop.host_key)
         return replace(hop, host_key=key, bastion=pinned(hop.bastion) if hop.bastion else None)
 
-    has_changed = False
+    has_changed = bool(rewrite_servers(deployment, pinned))
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
         for properties in (resource.get("inputs") or {}, resource.get("outputs") or {}):
             if not (resource["type"].startswith("command:remote:") and "connection" in properties):
@@ -95,6 +95,30 @@ def forget_former_files(deployment: Mapping[str, Any], cluster: str, client: str
                 del outputs[formats.FORMER_FILES]
             return True
     return False
+
+
+def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Login]) -> set[str]:
+    """Replace the logins on the servers of clients; return the addresses of those that changed.
+
+    The secrets of the deployment must be plain text.
+    """
+    changed = set()
+
+    def rewritten(server: Node) -> Node:
+        if (login := current(server.login)) == server.login:
+            return server
+        changed.add(server.address)
+        return replace(server, login=replace(login, other_host_keys=()))
+
+    for resource in deployment.get("resources") or []:
+        outputs = resource.get("outputs") or {}
+        if resource["type"] == resource_types.SERVERS and is_revealed(
+            outputs.get(stored_servers.OUTPUT)
+        ):
+            before = stored_servers.decoded(revealed(outputs[stored_servers.OUTPUT]))
+            after = {name: each.with_each_server(rewritten) for name, each in before.items()}
+            outputs[stored_servers.OUTPUT] = as_secret(stored_servers.encoded(after))
+    return changed
 
 
 def _replace_login(properties: dict[str, Any], login: Login) -> None:

@@ -18,7 +18,7 @@ from etcd_component.inventory.arguments.table import (
     Shape,
 )
 from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
-from etcd_component.inventory.values import Verbatim, as_list, kind
+from etcd_component.inventory.values import Verbatim, as_list, kind, leaves
 from etcd_component.model.errors import Diagnostics, shown_key
 from etcd_component.model.suggestions import closest
 
@@ -97,8 +97,9 @@ class TreeReader:
         """
 
         def read(item: Any, here: str) -> Any:
-            parts = item.values() if isinstance(item, Mapping) else [item]
-            return UNKNOWN if UNKNOWN in parts else self._plain(item, here)
+            if any(each.value is UNKNOWN for each in leaves(item, here)):
+                return UNKNOWN
+            return self._plain(item, here)
 
         items = as_list(hosts) if isinstance(hosts, str | list | tuple) else [hosts]
         return [read(item, f"{place}[{index}]") for index, item in enumerate(items)]

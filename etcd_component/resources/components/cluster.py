@@ -5,6 +5,7 @@ import os
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeAlias, TypeVar, cast, overload
 
@@ -14,9 +15,17 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.assumptions import is_left_open
-from etcd_component.inventory.arguments.loading import load_arguments
+from etcd_component.inventory.arguments.loading import load_arguments, load_servers
 from etcd_component.inventory.arguments.open_values import left_open
-from etcd_component.model import Cluster, deprecated, resource_names, resource_types
+from etcd_component.inventory.checks import delivery_clashes
+from etcd_component.model import (
+    Cluster,
+    Delivery,
+    InvalidInventory,
+    deprecated,
+    resource_names,
+    resource_types,
+)
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.build import plan_cluster
@@ -52,6 +61,7 @@ from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.resources.steps.instance import Sources
 from etcd_component.resources.steps.pki import Identity
+from etcd_component.resources.steps.servers import LateServers, Servers
 from etcd_component.state import formats
 
 _Arguments: TypeAlias = EtcdClusterArgs | Mapping[str, object]
@@ -182,8 +192,10 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
+            with sdk.as_run_error():
+                self._refuse_clashes(model)
             plan = self._plan(self._with_options(model))
-            self._resources = ClusterResources(self, plan, {}, is_retained=self._is_retained)
+            self._resources = self._children(plan, {})
             self._add_finished(name, self._resources.settled)
             self._complete(self._resources, review)
         else:
@@ -232,11 +244,40 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             f"{name}-{seq}": Sources(arguments.needed_by(at), arguments.is_output(f"{at}.address"))
             for seq, at in places.items()
         }
-        resources = ClusterResources(
-            self, self._plan(model), sources, is_retained=self._is_retained
-        )
+        self._refuse_clashes(model)
+        late = None if sdk.is_mocked() else partial(self._late_servers, model, values, arguments)
+        resources = self._children(self._plan(model), sources, late)
         self._complete(resources, review)
         return resources
+
+    def _refuse_clashes(self, model: Cluster) -> None:
+        """Check its clients against the program's other clusters. Raises InvalidInventory."""
+        if errors := delivery_clashes.errors(model, [*self._run.clusters.values()], "clients"):
+            raise InvalidInventory(errors)
+
+    async def _late_servers(
+        self, model: Cluster, values: Mapping[str, Any], arguments: inputs.Inputs
+    ) -> dict[str, Delivery]:
+        clients = dict(values["clients"])
+        for name, hosts in (await arguments.resolve_hosts()).items():
+            clients[name] = {**clients[name], "hosts": hosts}
+        values, previous = {**values, "clients": clients}, self._run.previous
+        deliveries, warnings = await inputs.in_thread(
+            lambda: load_servers(model, values, os.environ, previous=previous)
+        )
+        for warning in warnings:
+            if warning not in self._configuration.warnings:
+                display.warn(arguments.without_secrets(warning))
+        return deliveries
+
+    def _children(
+        self, plan: ClusterPlan, sources: Mapping[str, Sources], late: LateServers | None = None
+    ) -> ClusterResources:
+        # Members leave only when the program has ended, so it must not wait for a server then.
+        servers = Servers(
+            self, plan.cluster, plan.previous.deliveries, late, waits_for_boot=not plan.leaving
+        )
+        return ClusterResources(self, plan, sources, servers, is_retained=self._is_retained)
 
     @property
     def etcdctl_env(self) -> pulumi.Output[str]:

@@ -21,8 +21,9 @@ from etcd_component.resources.messages import display
 from etcd_component.shared.io.printable import printable_message
 
 _T = TypeVar("_T")
-_LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
+_LOGIN: Final = re.compile(rf"((nodes|clients\..+\.hosts)\[\d+\]\.)?({LOGIN})\b")
 _CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
+_CLIENT: Final = re.compile(r"clients\.[^[]+")
 _NO_CHANGES: Final = (
     "this component was not changed. Fix: correct the errors above and run `pulumi up` for the"
     " whole stack"
@@ -36,12 +37,41 @@ class Inputs:
         """Copy them: the program may go on to change its lists and dicts."""
         self._args = as_mapping(args)
         self._secrets: set[str] = set()
+        self._hosts: dict[str, Any] = {}
+        """The `hosts` of each client, as the program has passed them."""
         self.sources: dict[str, set[pulumi.Resource]] = {}
         """The resources that Outputs come from, by place, such as `nodes[0].address`."""
 
     async def resolve(self) -> Any:
-        """Dicts and lists, with UNKNOWN for what a preview does not know yet. Raises RunError."""
+        """Dicts and lists, with UNKNOWN for what a preview does not know yet. Raises RunError.
+
+        The Outputs in a client's `hosts` are UNKNOWN too: they may depend on the cluster itself.
+        """
         return await self._resolve(self._args, "")
+
+    async def resolve_hosts(self) -> dict[str, Any]:
+        """Return the `hosts` of each client, with UNKNOWN for an entry that has failed.
+
+        Call it once the steps are registered, or they would depend on the sources of these Outputs.
+        """
+        return {
+            name: await self._resolve_servers(hosts, f"clients.{name}.hosts")
+            for name, hosts in [*self._hosts.items()]
+        }
+
+    async def _resolve_servers(self, value: Any, place: str) -> Any:
+        if isinstance(value, list):
+            return [await self._resolve_servers(e, f"{place}[{at}]") for at, e in enumerate(value)]
+        try:
+            return await self._resolve(value, place)
+        except Exception as error:
+            if not (sdk.is_failed_dependency(error) or isinstance(error, pulumi.RunError)):
+                raise
+            display.warn(
+                f"{place} has no value, so no files go there. Fix: correct the resource or the"
+                " output that it comes from, and run `pulumi up` for the whole stack"
+            )
+            return UNKNOWN
 
     async def _resolve(self, value: Any, place: str) -> Any:
         if isinstance(value, pulumi.Output):
@@ -68,6 +98,9 @@ class Inputs:
         if inspect.isawaitable(value):
             return await self._resolve(as_mapping(await value, place), place)
         if isinstance(value, dict):
+            if "hosts" in value and _CLIENT.fullmatch(place):
+                self._hosts[place.removeprefix("clients.")] = value["hosts"]
+                value = {**value, "hosts": _without_outputs(value["hosts"])}
             places = {key: f"{place}.{key}".lstrip(".") for key in value}
             if places.get("passphrase") == PASSPHRASE and value["passphrase"] is None:
                 del places["passphrase"]
@@ -97,6 +130,12 @@ class Inputs:
             forms = {text, repr(text)[1:-1], quoted, *cut}
             self._secrets |= {*forms, *map(printable_message, forms)}
 
+    def without_secrets(self, text: str) -> str:
+        """Return a message without the values of the secret Outputs among the arguments."""
+        for secret in sorted(self._secrets, key=len, reverse=True):
+            text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
+        return text
+
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
         """Register resources in the background. The program waits for that, and fails with it."""
 
@@ -111,8 +150,7 @@ class Inputs:
                     raise
                 # The SDK lets a program succeed with its own, which would delete all our children.
                 text, cause = f"{error}; {_NO_CHANGES}", error
-            for secret in sorted(self._secrets, key=len, reverse=True):
-                text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
+            text = self.without_secrets(text)
             kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
             concerned = cause.subject if isinstance(cause, RefusedReplacement) else subject
             raise display.run_error(f"{concerned}: {text}", kind)
@@ -135,6 +173,14 @@ class Inputs:
             if place.startswith(node) or not place.startswith("nodes[")
             for resource in resources
         ]
+
+
+def _without_outputs(value: Any) -> Any:
+    if isinstance(value, pulumi.Output | Unknown) or inspect.isawaitable(value):
+        return UNKNOWN
+    if isinstance(value, dict):
+        return {key: _without_outputs(item) for key, item in value.items()}
+    return [*map(_without_outputs, value)] if isinstance(value, list) else value
 
 
 async def in_thread(work: Callable[[], _T]) -> _T:

@@ -32,6 +32,7 @@ from etcd_component.resources.steps.instance import (
 )
 from etcd_component.resources.steps.pki import Pki
 from etcd_component.resources.steps.root_password import root_credentials
+from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 
 
@@ -48,11 +49,12 @@ class ClusterResources:
         parent: pulumi.Resource,
         plan: ClusterPlan,
         sources: Mapping[str, Sources],
+        servers: Servers,
         *,
         is_retained: bool = False,
     ) -> None:
         """Register the plan. `sources` are by instance name, and an inventory has none."""
-        self.plan = plan
+        self.plan, self.servers = plan, servers
         self._is_retained = is_retained
         self.model = args = plan.cluster
         self.members = args.member_addresses

@@ -5,11 +5,11 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import resource_names, resource_types, stored_servers
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.io.proxy import LOGIN_NAME
-from etcd_component.state import release_0_1, servers
+from etcd_component.state import release_0_1
 from etcd_component.state.decoding import access, destroy, machines, pki, under_way
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.adoption import AdoptionRecord
@@ -53,9 +53,9 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         left_behind=_left_behind(state, cluster),
         tracks_left_behind=state.is_stashed(stash("left-behind")),
         declared=outputs.get("desired") or {},
-        deliveries=servers.decoded(
+        deliveries=stored_servers.decoded(
             state.secret_text(
-                resource_types.SERVERS, resource_names.servers(cluster), servers.OUTPUT
+                resource_types.SERVERS, resource_names.servers(cluster), stored_servers.OUTPUT
             )
         ),
         endpoints=tuple(outputs.get("endpoints") or ()),

@@ -50,7 +50,7 @@ def settings(tmp_path, servers, make_key):
 def wait(tmp_path, monkeypatch):
     """Does one of `events` after each progress line, then gives up; the answer and the lines."""
     monkeypatch.setattr(machines, "_PAUSE_SECONDS", 0)
-    monkeypatch.setattr(machines, "_PAUSE_AFTER_DENIAL", 0)
+    monkeypatch.setattr(machines, "PAUSE_AFTER_DENIAL", 0)
     # A login that timed out would add a line.
     monkeypatch.setitem(client.prepare.__kwdefaults__, "dial_seconds", NEVER)
     monkeypatch.setattr(probe, "_SECONDS", NEVER)

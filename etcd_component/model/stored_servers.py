@@ -1,0 +1,50 @@
+"""The format in which the state has the servers of clients. It holds private keys."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, replace
+from typing import Final
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
+from etcd_component.model.decoding import from_json
+from etcd_component.model.delivery import Delivery
+from etcd_component.model.login import Login
+from etcd_component.model.node import Node
+
+OUTPUT: Final = "deliveries"
+"""The secret output of a cluster's component `Servers`."""
+_LEFT_OUT: Final = frozenset(
+    {"alternatives", "known_in", "known_as", "known_machines", "resource_ids"}
+)
+"""These fields describe one run, or the machine that it ran on."""
+
+
+def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
+    """Return the text for the deliveries of a cluster, which are by client."""
+
+    def recorded(server: Node) -> Node:
+        obstacle = tuple(str(render(each, terms)) for each in server.login.obstacle)
+        login = replace(_keyless(server.login), obstacle=obstacle) if obstacle else server.login
+        return replace(server, login=login)
+
+    def lasting(fields: list[tuple[str, object]]) -> dict[str, object]:
+        return {name: value for name, value in fields if name not in _LEFT_OUT}
+
+    return json.dumps(
+        {
+            name: asdict(each.with_each_server(recorded), dict_factory=lasting)
+            for name, each in deliveries.items()
+        }
+    )
+
+
+def _keyless(login: Login) -> Login:
+    """Keep out of the state a private key that the server may not even accept."""
+    bastion = _keyless(login.bastion) if login.bastion else None
+    return replace(login, private_key=None, private_key_passphrase=None, bastion=bastion)
+
+
+def decoded(text: str) -> dict[str, Delivery]:
+    """Return the deliveries by client; none for an empty text."""
+    return {name: from_json(Delivery, each) for name, each in json.loads(text or "{}").items()}

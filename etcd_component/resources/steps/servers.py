@@ -1,0 +1,125 @@
+"""The servers of a cluster's clients: their late resolution, and their record in the state."""
+
+import asyncio
+import threading
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
+from typing import TypeAlias
+
+import pulumi
+
+from etcd_component.inventory.checks import delivery_clashes
+from etcd_component.model import (
+    Cluster,
+    Delivery,
+    Node,
+    resource_names,
+    resource_types,
+    stored_servers,
+)
+from etcd_component.observe import server_logins
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import display
+from etcd_component.shared.io.parallel import for_each
+
+LateServers: TypeAlias = Callable[[], Awaitable[dict[str, Delivery]]]
+"""Waits for the Outputs in `hosts`, and returns the deliveries of all clients."""
+
+
+class Servers:
+    """The servers of one cluster. Without `hosts`, it registers nothing.
+
+    Their record is the output of a component without children, so no resource waits for it.
+    """
+
+    def __init__(
+        self,
+        parent: pulumi.Resource,
+        cluster: Cluster,
+        recorded: Mapping[str, Delivery],
+        late: LateServers | None = None,
+        *,
+        waits_for_boot: bool = False,
+    ) -> None:
+        """Begin to resolve them. With `waits_for_boot`, new ones from Outputs may still boot."""
+        self._cluster, self._recorded, self._run = cluster, recorded, run.current()
+        self._waits_for_boot = waits_for_boot
+        self._resolved: asyncio.Future[dict[str, Delivery]] | None = None
+        if not cluster.settings.deliveries:
+            return
+        opts = pulumi.ResourceOptions(parent=parent, protect=False)
+        name = resource_names.servers(cluster.name)
+        component = pulumi.ComponentResource(resource_types.SERVERS, name, None, opts)
+        self._resolved = asyncio.ensure_future(self._resolve(component, late))
+        component.register_outputs(
+            {stored_servers.OUTPUT: pulumi.Output.from_input(self._record())}
+        )
+
+    async def resolved(self) -> dict[str, Delivery]:
+        """Return the deliveries by client; one is incomplete if an Output in `hosts` is unknown.
+
+        Those Outputs may depend on the cluster's own, which therefore must not wait for this.
+        """
+        return await self._resolved if self._resolved else {}
+
+    @property
+    def _connects(self) -> bool:
+        is_offline = pulumi.runtime.is_dry_run() or sdk.is_mocked()
+        return not is_offline and self._run.invoked.line.is_whole_update
+
+    async def _resolve(
+        self, component: pulumi.Resource, late: LateServers | None
+    ) -> dict[str, Delivery]:
+        deliveries = self._cluster.settings.deliveries
+        if late and not all(each.is_complete for each in deliveries.values()):
+            deliveries = self._without_clashes(await late())
+        if not self._connects:
+            return deliveries
+        await component.urn.future()  # What the cluster depends on may set up the logins.
+        return await asyncio.to_thread(self._settled, deliveries)
+
+    def _without_clashes(self, deliveries: dict[str, Delivery]) -> dict[str, Delivery]:
+        """Leave out the servers for which the review would have refused, had it known them."""
+        settings = self._cluster.settings
+        cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))
+        self._run.clusters[cluster.name] = cluster
+        for clash in delivery_clashes.of_cluster(cluster, [*self._run.clusters.values()]):
+            if not settings.deliveries[clash.client].is_complete:
+                display.warn(f"{clash.client} gets no files: {clash.problem}. Fix: {clash.fix}")
+                delivery = deliveries[clash.client]
+                others = tuple(each for each in delivery.servers if each != clash.server)
+                deliveries[clash.client] = replace(delivery, servers=others, is_complete=False)
+        return deliveries
+
+    def _settled(self, deliveries: Mapping[str, Delivery]) -> dict[str, Delivery]:
+        declared = self._cluster.settings.deliveries
+        recorded = [server for each in self._recorded.values() for server in each.servers]
+        known = [*(each.node for each in self._cluster.present), *recorded]
+        listed = (server for each in declared.values() for server in each.servers)
+        running = {each.address for each in (*known, *listed)}
+        stop = threading.Event()
+        self._run.clean_ups.append(stop.set)
+
+        def settle(server: Node) -> Node:
+            may_boot = self._waits_for_boot and server.address not in running
+            if may_boot:
+                display.progress(f"waiting for the new server {server.address}")
+            logins = (each.login for each in known)
+            return server_logins.settled(server, logins, directory, stop, may_boot=may_boot)
+
+        servers = [*{server for each in deliveries.values() for server in each.servers}]
+        with self._run.key_directory("etcd-servers-") as directory:
+            found = dict(zip(servers, for_each(settle, servers), strict=True))
+        return {name: each.with_each_server(found.__getitem__) for name, each in deliveries.items()}
+
+    async def _record(self) -> object:
+        deliveries = await self.resolved()
+        if pulumi.runtime.is_dry_run():
+            # The update may learn keys, so a saved plan must leave the record open.
+            return pulumi.UNKNOWN
+        record = {
+            name: each.assuming(self._recorded.get(name)) for name, each in deliveries.items()
+        }
+        lasting = record if self._connects or sdk.is_mocked() else self._recorded
+        return pulumi.Output.secret(stored_servers.encoded(lasting, self._cluster.terms))
