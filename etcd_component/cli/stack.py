@@ -127,13 +127,15 @@ class Stack:
         )
         return replace(configuration, clusters=tuple(completed))
 
-    def declared_logins(self) -> tuple[LoginSettings, list[Login]]:
-        """Its settings for SSH, and its inventory's logins before any key is looked up."""
+    def declared_logins(self) -> tuple[LoginSettings, list[Login], list[Login]]:
+        """Its settings for SSH, and the logins of nodes and of other servers, without any key."""
         declared = load(self._get, os.environ, previous=self.previous, offline=True)
         diagnostics = Diagnostics()
         settings = parse_settings(self._get, os.environ, diagnostics)
         diagnostics.raise_errors()
-        return settings.context.login_settings, [node.login for node in declared.nodes.values()]
+        nodes = [node.login for node in declared.nodes.values()]
+        servers = (each.login for each in declared.servers if not each.login.obstacle)
+        return settings.context.login_settings, nodes, [e for e in servers if e not in nodes]
 
     def clusters(self, otherwise: str) -> Sequence[Cluster]:
         """Its clusters; `otherwise` is the advice if there is none."""

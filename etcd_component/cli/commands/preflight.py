@@ -6,13 +6,14 @@ Each runs `etcd-node preflight` of this package, which is sent along and not ins
 import time
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.text import render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
-from etcd_component.model import Instance, InvalidInventory, releases
+from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe import edit, logins, uploads
 from etcd_component.observe.adoption import inspected
@@ -56,7 +57,35 @@ def run(stack: str, **flags: Any) -> int:
             if warnings := _firewall_warnings(source, plan, record):
                 title = f"{record.name} ({record.address}): leaves after the others have joined"
                 terminal.show("\n  ".join([title, *warnings]))
+    _check_servers(source, configuration)
     return 0 if all(passed for passed, _ in results) else 1
+
+
+def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
+    """Print whether each server of a client can get files. An update does not depend on that."""
+    if configuration:
+        servers = configuration.servers
+    else:
+        servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
+    problems = for_each(_server_problem, [each.login for each in servers])
+    for server, problem in zip(servers, problems, strict=True):
+        result = "login and Python work"
+        if problem:
+            result = f"warning: an update would deliver no files: {render(problem, stack.terms)}"
+        terminal.show(f"server {server.address}: {result}")
+
+
+def _server_problem(login: Login) -> str:
+    if login.lacks_host_key:  # It is trusted on first use, and this sends it no secret.
+        login = replace(login, obstacle=())
+    command, guest = command_line.guest(sudo=login.sudo)
+    try:
+        if problem := nodes.login_failure(login):
+            return problem
+        status, printed, complaint = client.run_once(login, command, guest + b"[]", nodes.SECONDS)
+    except InspectionError as error:
+        return str(error)
+    return nodes.failure_reason(login, status, complaint, printed) if status else ""
 
 
 def _review(plan: StackPlan) -> None:

@@ -4,7 +4,8 @@ Pulumi removes resources with the login in the state, and `status` and `destroy`
 update only replaces the login of what it changes anyway, see `rerun_triggers`.
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -13,12 +14,12 @@ from etcd_component.cli import terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
-from etcd_component.model import resource_types
+from etcd_component.model import Node, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe import logins
 from etcd_component.observe.changed_host_keys import trusted_keys
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh import Login, LoginError, trial
 from etcd_component.ssh.failures import Failure, of_other_machine
 from etcd_component.ssh.host_keys import replace_keys
 from etcd_component.ssh.key_format import fingerprint
@@ -48,14 +49,30 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
     for recorded in _recorded(source):
         _require_own_key(recorded, (current(recorded) or recorded).host_key)
     commands, unknown = editing.rewrite_logins(deployment, current)
-    if commands:
+    servers = editing.rewrite_servers(deployment, _on_servers(configuration, source))
+    if commands or servers:
         backend.import_state(stack, source.exported)
     terminal.show(f"updated the login of {commands} commands in the state")
+    if servers:
+        terminal.show(f"updated the login on the servers {', '.join(sorted(servers))}")
     for host in unknown:
         terminal.show(
             f"{host} is not in the inventory, and no login of the other hosts works there. If it"
             " has one of its own, add its line again, then repeat this"
         )
+
+
+def _on_servers(configuration: Configuration | None, source: Stack) -> Callable[[Login], Login]:
+    """Return what finds today's login on a client's server. Without one, the recorded one stays."""
+    if configuration is None:
+        return lambda recorded: recorded if recorded.obstacle else source.login(recorded)
+    today = for_each(trial.settled, _usable(configuration.servers))
+    by_place = {(each.host, each.port): each for each in today if not each.has_alternatives}
+    return lambda recorded: by_place.get((recorded.host, recorded.port), recorded)
+
+
+def _usable(servers: Iterable[Node]) -> list[Login]:
+    return [each.login for each in servers if not each.login.obstacle]
 
 
 def _require_own_key(login: Login, key: str | None) -> None:
@@ -79,7 +96,10 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
     """Put the host keys with these fingerprints into known_hosts and into the state."""
     configuration = source.configuration()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
-    keys = trusted_keys([*today, *map(source.login, _recorded(source))], fingerprints)
+    today += _usable(configuration.servers) if configuration else []
+    # A changed host key may be the very obstacle that the last update has recorded.
+    servers = [replace(each.login, obstacle=()) for each in source.previous.servers]
+    keys = trusted_keys([*today, *map(source.login, (*_recorded(source), *servers))], fingerprints)
     if missing := {*fingerprints} - {*map(fingerprint, keys.values())}:
         raise ReportedError(
             f"--host-key: no machine or bastion of the stack {source.name} answers with the key"

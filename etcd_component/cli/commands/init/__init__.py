@@ -203,7 +203,8 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
             return False
         flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
     stack = Stack(blueprint.stack, **flags)
-    trust.establish(*stack.declared_logins(), fingerprints)
+    settings, nodes, servers = stack.declared_logins()
+    trust.establish(settings, nodes, fingerprints, servers)
     clusters = stack.clusters("name its machines with --node")
     stored_keys.warn(blueprint, (one.node.login for each in clusters for one in each.instances))
     dialog.explain("Checking the machines ...")

@@ -22,13 +22,31 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.login_settings import Hop, LoginSettings
 
 
-def establish(settings: LoginSettings, logins: Sequence[Login], trusted: Collection[str]) -> None:
+def establish(
+    settings: LoginSettings,
+    logins: Sequence[Login],
+    trusted: Collection[str],
+    servers: Sequence[Login] = (),
+) -> None:
     """Make the host keys of all machines and bastions known. `trusted` replaces the questions.
 
     Raises ReportedError with all machines that are left. The keys of the others stay recorded.
+    The `servers` of clients only get a warning.
     """
     if not settings.check_host_keys or settings.trust_on_first_use:
         return
+    left = _unsettled(settings, logins, trusted)
+    for line in _unsettled(settings, servers, trusted):
+        if line not in left:
+            terminal.say(f"warning: a client's server is not ready: {line}")
+    if left:
+        raise ReportedError("\n  ".join(["not all machines are ready:", *left]))
+
+
+def _unsettled(
+    settings: LoginSettings, logins: Sequence[Login], trusted: Collection[str]
+) -> list[str]:
+    """Record the trusted keys, and return a line for each machine that is left."""
     problems: dict[str, str] = {}
     for login in logins:
         try:
@@ -43,8 +61,7 @@ def establish(settings: LoginSettings, logins: Sequence[Login], trusted: Collect
                     break
         except LoginError as error:
             problems[login.host] = "; ".join(error.findings[0])
-    if left := [f"{host}: {problem}" for host, problem in problems.items() if problem]:
-        raise ReportedError("\n  ".join(["not all machines are ready:", *left]))
+    return [f"{host}: {problem}" for host, problem in problems.items() if problem]
 
 
 def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:

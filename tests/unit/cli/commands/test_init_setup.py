@@ -52,7 +52,7 @@ class Desk:
         patch.setattr(backend, "summaries", self._list)
         patch.setattr(backend, "select_stack", self._select)
         patch.setattr(backend, "check_passphrase", self._check)
-        patch.setattr(Stack, "declared_logins", lambda _: (settings, logins))
+        patch.setattr(Stack, "declared_logins", lambda _: (settings, logins, []))
         patch.setattr(probe, "offered_key", self.offered)
         patch.setattr(preflight, "run", self.preflight)
         self.agent = mock.Mock(return_value="")
