@@ -18,7 +18,7 @@ from dev.reference.files import ROOT, generated
 from etcd_component import render
 from etcd_component.inventory import stack_config, values
 from etcd_component.inventory.building import monitor
-from etcd_component.inventory.schema import access_fields
+from etcd_component.inventory.schema import access_fields, delivery_fields
 from etcd_component.inventory.schema.declarations import Declaration, Effect, Level, Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS, RETIRED
 from etcd_component.model import Cluster
@@ -160,7 +160,7 @@ DECLARED: dict[str, Declaration] = {
         ("monitor", monitor.DECLARATIONS),
         ("permission", access_fields.PERMISSION_FIELDS),
         ("user", (*access_fields.USER_FIELDS, *access_fields.PASSWORD_FIELDS)),
-        ("client", access_fields.CLIENT_FIELDS),
+        ("client", (*access_fields.CLIENT_FIELDS, *delivery_fields.FIELDS[1:])),
     )
     for declaration in declarations
 }

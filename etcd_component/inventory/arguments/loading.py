@@ -98,18 +98,23 @@ def load_arguments(
 
 
 def load_servers(
-    cluster: Cluster, values: Any, environ: Mapping[str, str], *, previous: StackRecord
+    cluster: Cluster,
+    values: Any,
+    environ: Mapping[str, str],
+    *,
+    previous: StackRecord,
+    offline: bool,
 ) -> tuple[dict[str, Delivery], list[str]]:
     """Return a cluster's deliveries once `values` has the Outputs in `hosts`, and warnings.
 
     The update is under way by then, so an invalid server is left out with a warning.
     """
-    load, found = _Load(CLUSTER, values, environ, previous, offline=False), Diagnostics()
+    load, found = _Load(CLUSTER, values, environ, previous, offline=offline), Diagnostics()
     deliveries = cluster.settings.deliveries
     for key, client in load.values["clients"].items():
         name = entry_name(key)
         if name in deliveries and not deliveries[name].is_complete:
-            hosts = Located(client["hosts"], f"clients.{key}.hosts")
+            hosts = Located(client.get("hosts", []), f"clients.{key}.hosts")
             if not hosts.value:
                 found.warn(f"{hosts.location} is empty, so no server gets this client's files")
             deliveries[name] = with_servers(

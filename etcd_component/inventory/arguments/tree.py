@@ -95,9 +95,10 @@ class TreeReader:
 
         These do not count as `unknown`, because nothing of the cluster depends on them.
         """
+        missing = (UNKNOWN, None) if self.offline else (UNKNOWN,)
 
         def read(item: Any, here: str) -> Any:
-            if any(each.value is UNKNOWN for each in leaves(item, here)):
+            if any(each.value in missing for each in leaves(item, here)):
                 return UNKNOWN
             return self._plain(item, here)
 

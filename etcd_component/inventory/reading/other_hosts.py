@@ -29,7 +29,8 @@ class OtherHosts:
     def hosts_of(self, group: str) -> dict[str, str]:
         """Return the hosts of a group and of all groups below it, each with its location."""
         nodes = self._graph.with_hosts_below(self._graph.nodes[group])
-        return {name: line.location for node in nodes for name, line in node.hosts.items()}
+        lines = (line for node in nodes for line in node.hosts.values())
+        return {str(each.key): each.location for each in sorted(lines, key=lambda e: e.position)}
 
     def vars_of(self, host: str) -> Vars:
         """Return the variables of a host by Ansible's precedence. Raises InvalidInventory."""

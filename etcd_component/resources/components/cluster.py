@@ -245,7 +245,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             for seq, at in places.items()
         }
         self._refuse_clashes(model)
-        late = None if sdk.is_mocked() else partial(self._late_servers, model, values, arguments)
+        late = partial(self._late_servers, model, values, arguments)
         resources = self._children(self._plan(model), sources, late)
         self._complete(resources, review)
         return resources
@@ -263,7 +263,9 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             clients[name] = {**clients[name], "hosts": hosts}
         values, previous = {**values, "clients": clients}, self._run.previous
         deliveries, warnings = await inputs.in_thread(
-            lambda: load_servers(model, values, os.environ, previous=previous)
+            lambda: load_servers(
+                model, values, os.environ, previous=previous, offline=sdk.is_mocked()
+            )
         )
         for warning in warnings:
             if warning not in self._configuration.warnings:

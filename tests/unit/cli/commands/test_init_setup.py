@@ -412,3 +412,13 @@ def test_a_key_that_goes_into_the_state_is_named(desk, capsys, monkeypatch, hold
 def test_the_manual_steps_warn_of_the_key_too(desk, capsys):
     assert desk.init(flags="--files-only") == 0
     assert "without an SSH agent, an update copies your private" in capsys.readouterr().out
+
+
+def test_a_server_of_a_client_gets_its_key_recorded_but_fails_nothing(desk, monkeypatch, capsys):
+    settings = LoginSettings(home=desk.home)
+    member, *servers = (settings.as_given({"host": f"{name}.invalid"}) for name in "abc")
+    monkeypatch.setattr(Stack, "declared_logins", lambda _: (settings, [member], servers))
+    desk.offered.side_effect = [KEY, InspectionError("no answer"), OTHER]
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 0
+    assert desk.known.read_text() == f"a.invalid {KEY}\nc.invalid {OTHER}\n"
+    assert "not ready: b.invalid: no answer" in capsys.readouterr().err
