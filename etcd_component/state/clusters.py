@@ -75,7 +75,7 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
                 election_timeout=int(config[key_of(model.Settings, "election_timeout")]),
                 heartbeat_interval=int(config[key_of(model.Settings, "heartbeat_interval")]),
                 quota_bytes=int(config[key_of(model.Settings, "quota_bytes")]),
-                clients=tuple(_clients(record, outputs)),
+                clients=tuple(clients(record, outputs)),
                 backup=_backup(record),
             )
             instances = (_instance(record, *each) for each in configs.items())
@@ -110,7 +110,8 @@ def _backup(record: ClusterRecord) -> model.Backup | None:
     return model.Backup(targets=tuple(targets), key=model.AgeKey(*key) if key else None)
 
 
-def _clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
+def clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
+    """Yield the clients that have a user and a certificate, without their `hosts`."""
     cluster, desired, users = record.name, record.declared, record.access.applied_passwords
     for name, permissions in sorted(desired.get("roles", {}).items()):
         by_certificate = name not in users and name + CERT_SUFFIX in desired["users"]

@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Re
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
+from etcd_component.plan.delivery.shown import own_programs
 from etcd_component.shared.diagnosis.finding_type import FindingType, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
@@ -15,11 +16,13 @@ from etcd_component.shared.members.sides import Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.shared.values import times
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
+from etcd_component.status.collect.servers import ServerReports
 
 
 class ExitStatus(IntEnum):
@@ -139,6 +142,8 @@ class Observation:
     """These members missed a restore, and still answer."""
     refusals: Mapping[str, str] = field(default_factory=dict)
     """The node of each instance here has refused a step of the last update with this message."""
+    servers: ServerReports = field(default_factory=dict)
+    """What the clients with `hosts` have. It is empty without SSH, and in a preview."""
 
     @property
     def inspected(self) -> dict[str, Facts]:
@@ -373,9 +378,41 @@ class PostgresReport:
 
 
 @dataclass(frozen=True, slots=True)
+class ServerRow:
+    """What one client has on one of its `hosts`."""
+
+    client: str
+    address: str
+    report: delivery.Report
+    is_healthy: bool = False
+    """Whether all findings on it are notes."""
+
+    @property
+    def programs(self) -> list[delivery.Program]:
+        """Those that use this cluster with the client's keys."""
+        return own_programs([self.report])
+
+    @property
+    def settings(self) -> list[delivery.Settings]:
+        """What those programs read; without any, what the delivered files say."""
+        return [each.settings for each in self.programs] or [self.report.settings]
+
+    @property
+    def differs(self) -> list[str]:
+        """The parts of those settings that are not the stack's."""
+        return [*dict.fromkeys(part for each in self.settings for part in each.differs)]
+
+    @property
+    def end(self) -> int:
+        """When the first of their certificates expires, in seconds since 1970; 0 if unknown."""
+        return min(filter(None, (each.end for each in self.settings)), default=0)
+
+
+@dataclass(frozen=True, slots=True)
 class ClientsReport:
     """What is known about the files of a cluster's clients, the most urgent findings first."""
 
+    rows: tuple[ServerRow, ...]
     findings: tuple[Finding, ...]
     """The `member` of each is the name of its client."""
 

@@ -24,7 +24,15 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from etcd_component.status.analysis import analyze
 from etcd_component.status.clients import with_clients
-from etcd_component.status.collect import desired, members, nodes, relay, scopes, stored_scopes
+from etcd_component.status.collect import (
+    desired,
+    members,
+    nodes,
+    relay,
+    scopes,
+    servers,
+    stored_scopes,
+)
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.members import ClusterStatus, Dial
 from etcd_component.status.collect.witnesses import witnesses
@@ -63,6 +71,7 @@ def _inspect_cluster(
     tunnels: dict[str, Dial] = {}
     inspections = {}
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
+        visits = pool.submit(servers.look, cluster.hosted if over_ssh else ())
         for member in cluster.members:
             if not (over_ssh and member.login):
                 continue
@@ -89,10 +98,18 @@ def _inspect_cluster(
     dial = next((tunnels[url] for url in urls if statuses[url].via_node), connection.dial)
     former = query_former(cluster, facts.values(), tls, dial)
     seen = Observation(
-        cluster, statuses, cluster_status, facts, time.time(), former, _refusals(facts)
+        cluster,
+        statuses,
+        cluster_status,
+        facts,
+        time.time(),
+        former,
+        _refusals(facts),
+        visits.result(),
     )
-    report = with_clients(analyze(seen), seen, stack)
-    return with_postgres(report, seen, _scopes(seen, has_quorum=report.has_quorum), stack)
+    report = analyze(seen)
+    reading = _scopes(seen, has_quorum=report.has_quorum)
+    return with_clients(with_postgres(report, seen, reading, stack), seen, reading, stack)
 
 
 def _through_peers(

@@ -23,10 +23,12 @@ from etcd_component.shared.space.defrag import rule_in
 from etcd_component.ssh import Login
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.handover import Handovers
 from etcd_component.state.records.instance import Declared, InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import access
 from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.collect.servers import HostedClient, hosted_clients
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +141,9 @@ class DesiredCluster:
     """None unless an unfinished destroy has uninstalled members."""
     outdated_files: Mapping[str, former_files.OutdatedFiles] = field(default_factory=dict)
     """By client, what those without `hosts` may still have."""
+    hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
+    """The clients with `hosts`."""
+    handovers: Handovers = field(default_factory=Handovers)
 
     @property
     def client_kinds(self) -> frozenset[str]:
@@ -254,6 +259,8 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
             for permission in document["roles"].get(name, ())
         },
         outdated_files=former_files.recorded(record),
+        hosted=tuple(hosted_clients(record)),
+        handovers=record.access.handovers,
         restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,

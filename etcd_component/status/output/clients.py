@@ -1,21 +1,34 @@
 """The words of the report on clients."""
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
+from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model.words import join_words
+from etcd_component.status.findings.clients.copies import OUTDATED
+from etcd_component.status.output import table
 from etcd_component.status.output.fix_text import wrapped
-from etcd_component.status.results import ClientsReport, Finding
+from etcd_component.status.results import ClientsReport, Finding, ServerRow
+
+_COLUMNS = ("client", "server", "program", "files", "cert expires")
 
 
 def verdict(report: ClientsReport) -> str:
     """Return the first line about clients."""
-    return "need attention" if report.needs_attention else "files may be outdated"
+    if report.needs_attention:
+        return "need attention"
+    if any(each.type is OUTDATED for each in report.findings):
+        return "files may be outdated"
+    return "healthy" if report.rows else "no server was inspected"
 
 
 def lines(report: ClientsReport, terms: Terms, width: int) -> Iterator[str]:
-    """Return the verdict and the findings. Clients with the same problem share its words."""
+    """Return verdict, table and findings. Clients with the same problem share its words."""
     yield f"Clients: {verdict(report)}"
+    if report.rows:
+        yield ""
+        yield from table.lines([_COLUMNS, *map(_cells, report.rows)])
     alike: dict[str, list[Finding]] = {}
     for finding in report.findings:
         alike.setdefault(finding.problem, []).append(finding)
@@ -25,3 +38,33 @@ def lines(report: ClientsReport, terms: Terms, width: int) -> Iterator[str]:
         if others:
             names = join_words(each.member for each in others)
             yield from wrapped("  ", f"Likewise: {names}.", terms, width)
+
+
+def _cells(row: ServerRow) -> tuple[str, ...]:
+    if not row.report.has_answered:
+        return row.client, row.address, "no answer"
+    states = {"running" if each.is_running else "stopped" for each in row.programs}
+    same = "unknown" if row.report.error else "current"
+    return (
+        row.client,
+        row.address,
+        ", ".join(sorted(states)) or "none",
+        "differ" if row.differs or row.report.outdated else same,
+        datetime.fromtimestamp(row.end, UTC).date().isoformat() if row.end else "",
+    )
+
+
+def server_json(row: ServerRow) -> dict[str, Any]:
+    """Return a server with the keys that docs/reference/status.md lists."""
+    end = datetime.fromtimestamp(row.end, UTC).isoformat() if row.end else None
+    return {
+        "client": row.client,
+        "address": row.address,
+        "inspected": row.report.has_answered,
+        "healthy": row.is_healthy,
+        "running": any(each.is_running for each in row.programs) if row.programs else None,
+        "directory": row.report.directory,
+        "differs": row.differs,
+        "outdated_files": list(row.report.outdated),
+        "certificate_expires": end,
+    }

@@ -324,6 +324,7 @@ def _clients_json(report: Report) -> dict[str, Any]:
     document = {
         "verdict": clients.verdict(found),
         "healthy": not found.needs_attention,
+        "servers": [clients.server_json(row) for row in found.rows],
         "findings": [_finding_json(each, terms, "client") for each in found.findings],
     }
     return {"clients": document}

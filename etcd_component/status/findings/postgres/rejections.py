@@ -110,6 +110,13 @@ def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
         )
         return Remedy("{connect}", connect=Manual(Action.OTHER, words))
     name = rejection.client if rejection.client in clients else clients[0]
+    if any(each.client.name == name for each in view.etcd.cluster.hosted):
+        words = f"follow any finding on the client {name} that remains, and start a stopped Patroni"
+        return Remedy(
+            "run {up}, which delivers its files; then {follow}",
+            up=view.command(UP.line),
+            follow=Manual(Action.LOOK, words),
+        )
     write = view.command(f"etcd-cluster client {name} ./{name} --at {database_servers.DIRECTORY}")
     copy = (
         f"on each server of {scope.name}, the last primary first, replace Patroni's certificates"

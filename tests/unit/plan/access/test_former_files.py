@@ -129,7 +129,9 @@ def test_the_first_update_of_a_released_state_records_what_it_replaces(release):
     file = Path(__file__).parents[3] / "released" / release / "state.json"
     previous = record_of(parse(json.loads(file.read_text())))
     name, *_ = previous.pki.clients
-    files = plan_of(previous, members(9, name=name, cert_generation=9)).pki.former_files.by_client[name]
+    files = plan_of(previous, members(9, name=name, cert_generation=9)).pki.former_files.by_client[
+        name
+    ]
     assert files.endpoints == (tuple(sorted(previous.endpoints)),)
     (certificate,) = files.certificates
     assert certificate.serial == previous.pki.issued(name).current

@@ -1,0 +1,61 @@
+"""What the servers of clients with `hosts` have, compared there with the state."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from etcd_component.model import Client, Login, resource_names
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.render.delivery import request
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.protocol.delivery import LOOK, Report, Request
+from etcd_component.state.clusters import clients
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status.collect.visit import visit
+
+ServerReports = Mapping[str, Mapping[str, Report]]
+"""By client, and then by the address of the server."""
+
+
+@dataclass(frozen=True, slots=True)
+class HostedClient:
+    """A client with `hosts`, and the request that compares a server with its declared files."""
+
+    client: Client
+    request: Request
+
+
+def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
+    """Yield those that the last update has given a user and a certificate."""
+    for client in clients(record, {}) if record.deliveries else ():
+        if not (delivery := record.deliveries.get(client.name)):
+            continue
+        bundle = ClientBundle(
+            record.name,
+            client.user.name,
+            client.kind,
+            client.permission.key,
+            record.endpoints,
+            record.access.applied_passwords.get(client.name, ""),
+            record.pki.bundle,
+            *record.pki.certificate(resource_names.client(record.name, client.name)).identity,
+        )
+        former = {each.client for each in record.access.handovers.to(client.name)} - {client.name}
+        yield HostedClient(
+            replace(client, delivery=delivery),
+            request(bundle, delivery, LOOK, former_names=tuple(sorted(former))),
+        )
+
+
+def look(hosted: Iterable[HostedClient]) -> ServerReports:
+    """Ask all servers in parallel, with one login for all clients of a server."""
+    asked: dict[tuple[str, Login], list[Request]] = {}
+    found: dict[str, dict[str, Report]] = {}
+    for each in hosted:
+        found[each.client.name] = {}
+        for server in each.client.delivery.servers if each.client.delivery else ():
+            asked.setdefault((server.address, server.login), []).append(each.request)
+    answers = for_each(lambda server: visit(server[1], asked[server]), asked)
+    for ((address, _), requests), reports in zip(asked.items(), answers, strict=True):
+        for sent, report in zip(requests, reports, strict=True):
+            found[sent.client][address] = report
+    return found

@@ -1,0 +1,163 @@
+"""Findings on what the servers of a client with `hosts` read."""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.model import Client
+from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.delivery.shown import Obstacle, Reason
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
+from etcd_component.status.findings.clients.view import ClientsView
+from etcd_component.status.results import Finding, ServerRow
+
+NO_ANSWER = FindingType(
+    "server-no-answer", Section.CLIENTS, "A server in `hosts` could not be inspected."
+)
+DRIFT = FindingType(
+    "server-files",
+    Section.CLIENTS,
+    "A server has missed an update, or a playbook has overwritten a file. An update corrects that.",
+    urgency=Urgency.OTHER,
+)
+UNUSED = FindingType(
+    "server-settings",
+    Section.CLIENTS,
+    "The program reads other settings than the stack's, and no update can correct that by itself.",
+    urgency=Urgency.OTHER,
+)
+LOGIN_FAILS = FindingType(
+    "server-login",
+    Section.CLIENTS,
+    "A login from the server fails with the settings that the program reads.",
+    urgency=Urgency.OUTAGE,
+)
+NEEDS_RESTART = FindingType(
+    "server-restart",
+    Section.CLIENTS,
+    "Patroni runs with other paths of certificates, or another program with former files.",
+)
+NEEDS_RELOAD = FindingType(
+    "server-reload", Section.CLIENTS, "Patroni has not reloaded since it got a new login."
+)
+EXPIRING = FindingType(
+    "server-expiring",
+    Section.CLIENTS,
+    "The certificate that the program reads expires within 30 days, or has expired.",
+    urgency=Urgency.OTHER,
+)
+UNLISTED = FindingType(
+    "server-unlisted",
+    Section.CLIENTS,
+    "A live member of Patroni runs on none of the `hosts`, so it gets no files.",
+)
+REMARK = FindingType(
+    "server-note",
+    Section.CLIENTS,
+    "A note: for example, a Patroni there has another scope or DCS, and is left alone.",
+)
+
+_TYPES = {
+    Reason.NO_ANSWER: NO_ANSWER,
+    Reason.UNDELIVERABLE: UNUSED,
+    Reason.OVERRIDDEN: UNUSED,
+    Reason.NEEDS_RESTART: NEEDS_RESTART,
+    Reason.NOT_RELOADED: NEEDS_RELOAD,
+}
+"""The obstacles whose words are taken as they are."""
+
+
+def server_findings(
+    row: ServerRow, obstacles: Sequence[Obstacle], view: ClientsView
+) -> Iterator[Finding]:
+    """Report what is wrong on one server. `obstacles` are those of its client."""
+    drift = [*_drift(row, view)]
+    own = [
+        each
+        for each in obstacles
+        if each.server == row.address and _applies(each, row, has_drift=bool(drift))
+    ]
+    yield from drift
+    for each in own:
+        yield Finding(_TYPES[each.reason], each.text, view.then_update(each.remedy), row.client)
+    if row.report.has_answered:
+        is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
+        yield from () if is_explained else _other_settings(row, view)
+        yield from _failed_login(row, view) if view.has_quorum else ()
+        yield from _expiry(row, view)
+        for note in row.report.notes:
+            yield Finding(REMARK, f"{row.address}: {note}", member=row.client, note=True)
+
+
+def unlisted_findings(
+    client: Client, obstacles: Sequence[Obstacle], view: ClientsView
+) -> Iterator[Finding]:
+    """Report the live members that get no files. Without a quorum, no key shows who is live."""
+    for each in obstacles:
+        if each.reason is Reason.UNLISTED and not view.reading.is_stale:
+            yield Finding(UNLISTED, each.text, view.then_update(each.remedy), client.name)
+
+
+def _applies(obstacle: Obstacle, row: ServerRow, *, has_drift: bool) -> bool:
+    if obstacle.reason is Reason.NEEDS_RESTART:
+        return not has_drift  # A restart would take up the overwritten settings.
+    if obstacle.reason is Reason.NOT_RELOADED:
+        # Otherwise only the proof is missing, and no update would reload Patroni for that.
+        return any(each.reload_is_due for each in row.programs)
+    return obstacle.reason in _TYPES
+
+
+def _unexplained(row: ServerRow, view: ClientsView) -> list[str]:
+    """Return the parts that differ, except a login that a handover has yet to replace."""
+    handovers = view.observation.cluster.handovers.to(row.client)
+    pending = (USER, PASSWORD) if any(each.hold.users for each in handovers) else ()
+    return [part for part in row.differs if part not in pending]
+
+
+def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+    paths, parts = row.report.outdated, _unexplained(row, view)
+    if paths and (parts or not row.differs):
+        problem = f"on {row.address}, {some_of(paths)} {'differ' if paths[1:] else 'differs'}"
+        problem += " from the stack" + (f" ({join_words(parts)})" if parts else "")
+        remedy = view.then_update() + ", also after each playbook that writes there"
+        yield Finding(DRIFT, problem, remedy, row.client)
+
+
+def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+    """Report what holds up no handover, such as overridden endpoints."""
+    if row.report.error:
+        yield Finding(UNUSED, f"{row.address}: {row.report.error}", member=row.client)
+    for program in row.report.programs:
+        parts = () if program.is_foreign else program.settings.differs
+        if parts and program.overrides:
+            problem = f"on {row.address}, other settings override the {join_words(parts)}"
+            words = (
+                f"remove {join_words(program.overrides)} there. A variable or a flag lasts until"
+                " the program's restart, for which Patroni must be paused"
+            )
+            fix = by_hand(Action.OTHER, words)
+            yield Finding(UNUSED, problem, view.then_update(fix), row.client)
+        elif program.problem:
+            problem = f"{row.address}: {program.problem}"
+            yield Finding(UNUSED if parts else REMARK, problem, member=row.client, note=not parts)
+
+
+def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+    if error := next((each.login_error for each in row.settings if each.login_error), ""):
+        look = by_hand(Action.LOOK, "make sure that it can read its files and reach the members")
+        remedy = view.then_update() if row.report.outdated else look
+        problem = f"a login with the settings on {row.address} fails ({error})"
+        yield Finding(LOGIN_FAILS, problem, remedy, row.client)
+
+
+def _expiry(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+    now = view.observation.agreed_time
+    if row.end and expires_soon(row.end, now):
+        problem = f"the certificate on {row.address} {described_end(row.end, now)}"
+        if CERTIFICATE in row.differs:
+            remedy = by_hand(Action.REFER, "it is not the stack's, so follow the other findings")
+        else:
+            renew = by_hand(Action.OTHER, f"raise `cert_generation` of {row.client}")
+            remedy = view.then_update(renew)
+        yield Finding(EXPIRING, problem, remedy, row.client)

@@ -1,0 +1,39 @@
+"""What the functions that judge the servers of clients know."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.model import Client
+from etcd_component.plan.delivery.shown import Obstacle, Successor, unshown
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.status.results import Observation, ServerRow
+from etcd_component.status.triage.fix import runnable
+
+
+@dataclass(frozen=True)
+class ClientsView:
+    """The servers' reports, beside etcd's health and Patroni's keys."""
+
+    observation: Observation
+    reading: Reading
+    has_quorum: bool
+    stack: str
+
+    def rows(self, client: Client) -> Iterator[ServerRow]:
+        """Yield the servers of a client that were asked."""
+        for address, report in self.observation.servers.get(client.name, {}).items():
+            yield ServerRow(client.name, address, report)
+
+    def obstacles(self, client: Client) -> list[Obstacle]:
+        """Return all that is not shown to have the client's files, also in a paused scope."""
+        servers = self.observation.servers
+        others = [report for reports in servers.values() for report in reports.values()]
+        return unshown(client, servers[client.name], self.reading, ~Successor(0), others=others)
+
+    def then_update(self, first: str = "") -> Remedy:
+        """Advise an update of this stack, after any other step."""
+        up = runnable(UP, self.observation.cluster, self.stack)
+        if first:
+            return Remedy("{first}; then run {up}", first=first, up=up)
+        return Remedy("run {up}", up=up)

@@ -1,0 +1,146 @@
+"""The status compares what the servers of clients read with the stack."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Client, Delivery, Permission
+from etcd_component.render import sample_ca
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.render.delivery import request
+from etcd_component.shared.access.hold import Hold
+from etcd_component.shared.diagnosis.rejections import LOGIN, Rejection
+from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.protocol.delivery import LOOK, Program, Report, Settings
+from etcd_component.shared.values.times import DAY
+from etcd_component.state.records.handover import Handover, Handovers
+from etcd_component.status.analysis import analyze
+from etcd_component.status.clients import with_clients
+from etcd_component.status.collect import servers
+from etcd_component.status.output import formats
+from etcd_component.status.postgres import with_postgres
+from tests.unit.recording import node
+from tests.unit.source_code import PACKAGE
+from tests.unit.status.observations import off, plain_certificates, with_facts
+
+__all__ = ["plain_certificates"]
+
+ADDRESS, PREFIX, FILE = "10.10.20.10", "/pg/main/", "/etc/patroni/patroni.yml"
+GOOD = Settings("pg", certificate=sample_ca.generate()[0], login_works=True)
+PATRONI = Program(
+    "patroni.service", True, FILE, GOOD, has_loaded_login=True, name="db-1", prefix=PREFIX
+)
+MAIN = Scope(PREFIX, name="main", servers=(Server("db-1", hosts=(ADDRESS,)),))
+REFUSED = {"login_works": False, "login_error": "refused"}
+
+
+def hosted(name):
+    delivery = Delivery((node(ADDRESS),))
+    client = Client(name, "patroni", Permission("readwrite", "prefix", PREFIX), delivery=delivery)
+    bundle = ClientBundle("etcd", name, "patroni", PREFIX, ("a:1",), "", "", "", "")
+    return servers.HostedClient(client, request(bundle, delivery, LOOK))
+
+
+def server(*differs, outdated=(), login=(), **program):
+    settings = replace(GOOD, differs=differs, **dict(login))
+    programs = (replace(PATRONI, settings=settings, **program),)
+    return Report("pg", settings=GOOD, programs=programs, outdated=outdated)
+
+
+@pytest.fixture
+def seen(well):
+    cluster = replace(well.cluster, hosted=(hosted("pg"),), patroni_clients={"pg": PREFIX})
+    return replace(well, cluster=cluster)
+
+
+def report(seen, answer, scope=MAIN, **reading):
+    seen = replace(seen, servers={"pg": {ADDRESS: answer}} if answer else {})
+    return with_clients(analyze(seen), seen, Reading((scope,), **reading), "prod")
+
+
+def found(report):
+    print(formats.as_text([report], width=100, colour=False).partition("Clients")[2])
+    return " ".join("-" * each.note + each.key for each in report.clients.findings)
+
+
+@pytest.mark.parametrize(
+    ("answer", "keys"),
+    [
+        (server(), ""),
+        (Report("pg", "timed out", has_answered=False), "server-no-answer"),
+        (server(outdated=(FILE,)), "server-files"),
+        (server("endpoints", outdated=(FILE,)), "server-files"),
+        (server("password", outdated=(FILE,), login=REFUSED), "server-login server-files"),
+        (server(outdated=(FILE,), needs_restart=True), "server-files"),
+        (server("certificate", needs_restart=True), "server-restart"),
+        (server("password", overrides=("PATRONI_ETCD3_PASSWORD",)), "server-settings"),
+        (server("endpoints", overrides=("PATRONI_ETCD3_HOSTS",)), "server-settings"),
+        (server("endpoints", problem="name its file in `config`"), "server-settings"),
+        (server(problem="name its file in `config`"), "-server-note"),
+        (server(login=REFUSED), "server-login"),
+        (server(has_loaded_login=False, reload_is_due=True), "server-reload"),
+        (server(has_loaded_login=False), ""),
+    ],
+)
+def test_a_server_gets_findings_that_change_no_exit_status(seen, answer, keys):
+    result = report(seen, answer)
+    assert found(result) == keys
+    assert result.clients.needs_attention is keys.startswith("server")
+    assert replace(result, clients=None) == analyze(seen)
+    assert result.exit_status(fail_on_postgres=True) == 0
+
+
+def test_a_certificate_is_reported_from_30_days_before_its_end(seen):
+    begin = GOOD.end - 30 * DAY
+    assert found(report(replace(seen, time=begin - 1), server())) == ""
+    assert found(report(replace(seen, time=begin), server())) == "server-expiring"
+
+
+def test_a_live_member_outside_hosts_is_named(seen):
+    scope = replace(MAIN, servers=(*MAIN.servers, Server("db-2")))
+    assert found(report(seen, server(), scope)) == "server-unlisted"
+    assert found(report(seen, server(), scope, is_stale=True)) == ""
+
+
+def test_without_etcd_files_are_compared_and_no_server_is_blamed_for_its_login(seen):
+    answer = server("CA", outdated=(FILE,), login=REFUSED)
+    assert found(report(off(seen, 1, 2, 3), answer, error="no voter")) == "server-files"
+
+
+def test_a_handover_explains_the_former_login_and_shows_without_ssh(seen):
+    handovers = Handovers((Handover("pg", "patroni", PREFIX, Hold(("pg",)), ("pg",)),))
+    seen = replace(seen, cluster=replace(seen.cluster, handovers=handovers))
+    for answer in (None, server("user", "password", outdated=(FILE,))):
+        assert found(report(seen, answer)) == "handover-unfinished"
+    assert "server-files" in found(report(seen, server("password", "CA", outdated=(FILE,))))
+
+
+def test_nothing_unseen_is_called_healthy(well, seen):
+    assert report(well, None).clients is None
+    text = formats.as_text([report(seen, None)], width=100, colour=False)
+    assert "Clients: no server was inspected" in text
+
+
+def test_every_key_of_the_json_is_documented(seen):
+    document = formats.as_json("prod", [report(seen, server())])["clusters"][0]["clients"]
+    page = (PACKAGE.parent / "docs/reference/status.md").read_text()
+    section = page.partition("### Files of clients")[2].partition("###")[0]
+    assert not [key for key in (*document, *document["servers"][0]) if f"`{key}`" not in section]
+
+
+def test_a_rejected_login_is_cured_by_an_update(seen):
+    seen = with_facts(seen, 1, rejections=(Rejection(kind=LOGIN, client="pg", detail="", age=1),))
+    result = with_postgres(analyze(seen), seen, Reading(), "prod")
+    assert result.postgres.fix[0].line == "pulumi up --stack prod"
+
+
+def test_a_server_gets_one_login_for_all_its_clients(monkeypatch):
+    visits = []
+
+    def visit(login, requests):
+        visits.append(login.host)
+        return [Report(each.client) for each in requests]
+
+    monkeypatch.setattr(servers, "visit", visit)
+    assert servers.look(map(hosted, "ab")) == {name: {ADDRESS: Report(name)} for name in "ab"}
+    assert visits == [ADDRESS]
