@@ -105,7 +105,7 @@ def _applies(obstacle: Obstacle, row: ServerRow, *, has_drift: bool) -> bool:
     if obstacle.reason is Reason.NOT_RELOADED:
         # Otherwise only the proof is missing, and no update would reload Patroni for that.
         return any(each.reload_is_due for each in row.programs)
-    return obstacle.reason in _TYPES
+    return _TYPES.get(obstacle.reason) is not None
 
 
 def _unexplained(row: ServerRow, view: ClientsView) -> list[str]:
@@ -127,7 +127,7 @@ def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
 def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     """Report what holds up no handover, such as overridden endpoints."""
     if row.report.error:
-        yield Finding(UNUSED, f"{row.address}: {row.report.error}", member=row.client)
+        yield Finding(UNUSED, f"{row.address}: " + row.report.error, member=row.client)
     for program in row.report.programs:
         parts = () if program.is_foreign else program.settings.differs
         if parts and program.overrides:
@@ -139,7 +139,7 @@ def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
             fix = by_hand(Action.OTHER, words)
             yield Finding(UNUSED, problem, view.then_update(fix), row.client)
         elif program.problem:
-            problem = f"{row.address}: {program.problem}"
+            problem = f"{row.address}: " + program.problem
             yield Finding(UNUSED if parts else REMARK, problem, member=row.client, note=not parts)
 
 
