@@ -11,6 +11,7 @@ from etcd_component.advice.database_servers import (
     show_certificate,
     show_trusted,
 )
+from tests.live.certificates import with_copied_files
 from tests.live.patroni_operator import Operator
 from tests.live.patroni_pair import KEY
 from tests.live.status import read_status
@@ -82,10 +83,13 @@ class Story(Operator):
     def rotate_ca(self):
         self.update(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
         assert self.read(show_trusted()).count("Subject:") == 2
+        former = with_copied_files(self._connect(self.stack), self._directory / "first-ca")
         self.update(etcd_ca_signing=2)
+        assert former.run("get", KEY).returncode == 0
         assert "etcd-ca-2" in self.read(show_certificate("issuer"))
         self.update(etcd_ca_trusted=[2])
         assert self.read(show_trusted()).count("Subject:") == 1
+        assert former.run("get", KEY).returncode != 0
 
     def replace_member(self, seq):
         """Replace one of the first three members by one on a machine that Patroni never knew."""

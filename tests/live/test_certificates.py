@@ -18,7 +18,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import NAMES
 from tests.live.runs import rejection
 
-pytestmark = pytest.mark.feature("certificates")
+pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
 
 if TYPE_CHECKING:
     from dev.clients.etcdctl import EtcdctlClient
@@ -56,7 +56,6 @@ def up_while_writing(stack: Stack, client: EtcdctlClient) -> Outcome:
     return outcome
 
 
-@pytest.mark.slow
 def test_raising_cert_generation_replaces_keys_without_restart(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
@@ -75,7 +74,6 @@ def test_raising_cert_generation_replaces_keys_without_restart(
     assert three.up().changed == {}
 
 
-@pytest.mark.core
 def test_ca_rotation_loses_no_acknowledged_write(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -124,7 +122,6 @@ def test_ca_rotation_loses_no_acknowledged_write(
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 def test_rotation_from_external_to_generated_ca_and_back(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -162,7 +159,6 @@ def test_rotation_from_external_to_generated_ca_and_back(
     assert "not exchanged for another in place" in stack.preview(check=False).text
 
 
-@pytest.mark.slow
 def test_up_and_preview_warn_of_expiring_certificates_until_renewal(
     nodes: Lab, project: Project
 ) -> None:

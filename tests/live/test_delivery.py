@@ -18,7 +18,7 @@ from tests.live.patroni_pair import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.usefixtures("sixth_node")]
+pytestmark = [pytest.mark.feature("patroni", "certificates"), pytest.mark.usefixtures("sixth_node")]
 
 
 @pytest.fixture
