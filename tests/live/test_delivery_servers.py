@@ -3,9 +3,10 @@
 import pytest
 import yaml
 
+from dev.clients.bystander import without_resets
 from dev.clients.patroni import PATRONI, SHORT_TIMES, VIP_CERTIFICATES
 from dev.clients.patroni_layouts import DEBIAN, DIRECTORY
-from dev.nodes.inspection import process, shell
+from dev.nodes.inspection import FIRST, process, shell
 from dev.nodes.machine_faults import full_directory
 from etcd_component.advice.database_servers import show
 from tests.live.conftest import inventory
@@ -63,6 +64,11 @@ def test_a_client_that_was_copied_by_hand_keeps_its_paths(pair, nodes, project, 
         story.rename()
         outlast_a_full_disk(story)
     assert story.read(show("cert")) == f"{PATRONI}/dcs/client.crt"
+
+    # The check that each of these updates has passed is able to fail.
+    watching = without_resets(nodes, pair.numbers[0], [nodes.address(0)])
+    with pytest.raises(AssertionError, match="were reset"), watching:
+        shell(nodes, FIRST, f"sleep 30; ss -K dst {pair.addresses[0]}")
 
 
 def test_members_that_run_patroni_vip_manager_and_another_client(
