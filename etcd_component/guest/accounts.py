@@ -1,0 +1,73 @@
+"""Users of the server, and reading with their rights."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import pwd
+import stat
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+_LARGEST = 4 * 1024 * 1024
+
+
+class Account(NamedTuple):
+    """A user with its group."""
+
+    name: str
+    uid: int
+    gid: int
+    groups: tuple[int, ...] = ()
+
+
+def find(user: str | int) -> Account | None:
+    """Return the user with this name or number; None if the name does not exist."""
+    is_number = str(user).isdigit()
+    try:
+        entry = pwd.getpwuid(int(user)) if is_number else pwd.getpwnam(str(user))
+    except KeyError:
+        return Account(str(user), int(user), int(user)) if is_number else None
+    groups = os.getgrouplist(entry.pw_name, entry.pw_gid)
+    return Account(entry.pw_name, entry.pw_uid, entry.pw_gid, tuple(groups))
+
+
+def own() -> Account:
+    """Return the user of this process."""
+    return Account("root", os.getuid(), os.getgid())
+
+
+@contextlib.contextmanager
+def acting_as(account: Account) -> Iterator[None]:
+    """Open files and sockets with the rights of a user, in all threads."""
+    if account.uid == os.geteuid():
+        yield
+        return
+    groups = os.getgroups()
+    os.setgroups(account.groups)
+    os.setegid(account.gid)
+    os.seteuid(account.uid)
+    try:
+        yield
+    finally:
+        os.seteuid(os.getuid())
+        os.setegid(os.getgid())
+        os.setgroups(groups)
+
+
+def read(path: Path | str) -> str:
+    """Return the text of a regular file, with its line endings. Raises OSError."""
+    with os.fdopen(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as stream:
+        status = os.fstat(stream.fileno())
+        if not stat.S_ISREG(status.st_mode) or status.st_size > _LARGEST:
+            raise OSError(errno.EINVAL, "Not a regular file of a usual size", str(path))
+        return stream.read().decode(errors="surrogateescape")
+
+
+def read_as(account: Account, path: Path | str) -> str:
+    """Return the text of a file; empty if the user cannot read it."""
+    with acting_as(account), contextlib.suppress(OSError):
+        return read(path)
+    return ""

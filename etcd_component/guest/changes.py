@@ -1,0 +1,222 @@
+"""What a delivery would change for one program, decided before anything is written."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from etcd_component.guest import (
+    accounts,
+    configuration,
+    file_set,
+    identity,
+    placement,
+    safe_files,
+    survey,
+    texts,
+    yaml_edit,
+)
+from etcd_component.guest.access import Access
+from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.guest.installations import LINK, PATRONI
+from etcd_component.guest.placement import Placement
+from etcd_component.guest.safe_files import File
+from etcd_component.guest.texts import PATRONI_FILE
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import Request
+
+_GROUP_READS, _NOT_OWNER = 0o040, 0o077
+
+
+class Edit(NamedTuple):
+    """A change of a program's own file."""
+
+    path: Path
+    before: File
+    after: File
+
+
+class Changes(NamedTuple):
+    """The end state of a place, and the steps that are missing."""
+
+    place: Placement
+    wanted: Access
+    files: dict[str, File]
+    stale: tuple[str, ...]
+    """The names of those `files` that are not in place."""
+    edit: Edit | None = None
+    link: Path | None = None
+    """A link to our file that Patroni's directory lacks."""
+    result: Configuration | None = None
+    """What the program will read."""
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """All that would be written."""
+        own = (self.place.directory / name for name in self.stale)
+        return tuple(str(path) for path in (*own, self.edit and self.edit.path, self.link) if path)
+
+
+def wanted_access(request: Request, place: Placement) -> Access:
+    """Return what the request's files say in a place."""
+    return Access(
+        identity.urls(request),
+        place.paths,
+        request.user if request.password else "",
+        request.password,
+    )
+
+
+def decide(request: Request, place: Placement, found: Configuration | None) -> Changes:
+    """Compare a place and a program's files with the request. Raises Refusal, OSError."""
+    wanted = wanted_access(request, place)
+    new = texts.rendered(request, place)
+    if found and _has_proxies(request, found):
+        wanted = wanted._replace(urls=found.access.urls)
+        proxies = {"hosts": [*wanted.endpoints], "use_proxies": True}
+        new[PATRONI_FILE] = yaml_edit.edited(new[PATRONI_FILE], [ETCD3], proxies, PATRONI_FILE)
+    present = {name: file for name in new if (file := safe_files.read(place.directory / name))}
+    contents = dict(new)
+    for name, file in present.items():
+        if name == PATRONI_FILE and texts.is_patronis_own(file.text):
+            del contents[name]
+        else:
+            contents[name] = texts.carried_over(request, name, file.text, new[name], place)
+    edit = link = result = None
+    if found:
+        own = place.directory / f"{request.kind}.yml"
+        edit = _edit(request, found, own if own.name in contents else None, new[own.name])
+        result = _predicted(found, own, contents.get(own.name), edit)
+        if own.name in contents and (link := _missing_link(request, result, own, wanted)):
+            contents[own.name] = _linked_text(found, link, contents[own.name])
+            result = _predicted(found, own, contents[own.name], edit, link)
+        _check_rest(found, result)
+    files = {
+        name: _file(request, text, place, present.get(name)) for name, text in contents.items()
+    }
+    stale = tuple(
+        name
+        for name, file in files.items()
+        if not _is_in_place(name, file, present.get(name), place)
+    )
+    files[file_set.MARKER] = _file(request, placement.marker(request), place, None)
+    return Changes(place, wanted, files, stale, edit, link, result)
+
+
+def _has_proxies(request: Request, found: Configuration) -> bool:
+    """Return whether Patroni's endpoints are working proxies, which are not ours to replace."""
+    if not found.uses_proxies or {*found.access.endpoints} & {*request.endpoints}:
+        return False
+    # Members that were all replaced do not answer either, but a delivery has recorded them.
+    beside = Path(found.access.paths.cert).parent / placement.VARIABLES
+    delivered = accounts.read_as(found.installation.account, beside)
+    return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
+
+
+def _file(request: Request, text: str, place: Placement, present: File | None) -> File:
+    file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
+    if present and request.kind != PATRONI and present.uid == file.uid:
+        # A program that we do not know may read them by its group.
+        is_public = text.startswith("-----BEGIN CERTIFICATE")
+        mode = file.mode | present.mode & (0o044 if is_public else _GROUP_READS)
+        return file._replace(gid=present.gid, mode=mode)
+    return file
+
+
+def _is_in_place(name: str, file: File, present: File | None, place: Placement) -> bool:
+    if present is None or (present.text, present.uid) != (file.text, file.uid):
+        return False
+    return name in place.names[:2] or not present.mode & ~file.mode & _NOT_OWNER
+
+
+def file_to_edit(request: Request, found: Configuration) -> Path | None:
+    """Return the file of the program that may take our keys."""
+    if not found.is_patroni:
+        return next(iter(found.texts), None)
+    copies = (path for path in found.texts if path.name == LINK and not path.is_symlink())
+    return survey.named_file(request, found) or next(copies, None)
+
+
+def _edit(request: Request, found: Configuration, own: Path | None, new: str) -> Edit | None:
+    path = file_to_edit(request, found)
+    if path is None or (own and safe_files.is_same(path, own)):
+        return None
+    before = safe_files.read(path)
+    if before is None or before.text != found.texts[path]:
+        raise changed_meanwhile(path)
+    account = found.installation.account
+    text = texts.with_settings(f"{request.kind}.yml", before.text, new, path)
+    if text == before.text and not before.mode & _NOT_OWNER:
+        return None
+    return Edit(path, before, File(text, account.uid, account.gid, label=before.label))
+
+
+def kept_copy(path: Path) -> Path:
+    """Return where the former text of an edited file is kept. Patroni reads no such name."""
+    return Path(f"{os.path.realpath(path)}.before-etcd")
+
+
+def changed_meanwhile(path: Path) -> Refusal:
+    """Return the refusal for a file that another program is writing."""
+    return Refusal(f"{path} has changed during the visit. Fix: update again")
+
+
+def _predicted(
+    found: Configuration, own: Path, text: str | None, edit: Edit | None, link: Path | None = None
+) -> Configuration:
+    after = dict(found.texts)
+    if text is not None:
+        config = found.installation.config
+        # A link that dangles now will be read too.
+        entries = (
+            [*config.glob("*.yml"), *config.glob("*.yaml"), config, config / own.name]
+            if config
+            else []
+        )
+        after.update({path: text for path in entries if safe_files.is_same(path, own)})
+        if link:
+            after[link] = text
+    if edit:
+        after[edit.path] = edit.after.text
+    return found if after == found.texts else configuration.evaluated(found.installation, after)
+
+
+def _missing_link(
+    request: Request, result: Configuration, own: Path, wanted: Access
+) -> Path | None:
+    config = result.installation.config
+    if not (config and config.is_dir()) or file_to_edit(request, result):
+        return None
+    is_read = any(safe_files.is_same(path, own) for path in result.texts)
+    if (is_read and result.access == wanted) or safe_files.is_same(config / LINK, own):
+        return None
+    return config / LINK
+
+
+def _linked_text(found: Configuration, link: Path, text: str) -> str:
+    """Return our file for the last place in a directory, with the scope that Patroni has."""
+    if link in found.texts:
+        return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
+    ours = yaml_edit.load(text, link)
+    kept = {key: found.values.get(key) for key in ("scope", "namespace") if key in ours}
+    if not (found.dcs and found.keys):
+        kept = {key: value for key, value in kept.items() if value is not None}
+    elif configuration.prefix({**found.values, **ours}) == found.keys:
+        return text
+    return yaml_edit.edited(text, (), kept, link)
+
+
+def _check_rest(found: Configuration, result: Configuration) -> None:
+    """Refuse unless Patroni keeps its keys, and all settings outside `etcd3`."""
+
+    def rest(values: dict[str, Any]) -> dict[str, Any]:
+        return {key: values[key] for key in values.keys() - {ETCD3, "scope", "namespace"}}
+
+    moves = bool(found.dcs and found.keys) and result.keys != found.keys
+    if found.is_patroni and (moves or rest(found.values) != rest(result.values)):
+        raise Refusal(
+            f"the delivered {PATRONI_FILE} would change the scope or other settings of"
+            f" {found.installation.title}. Fix: name the file that has its `etcd3` in the client's"
+            " `config`, and choose a `directory` that Patroni does not read"
+        )

@@ -1,0 +1,191 @@
+"""One request, from the first look to its report."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from etcd_component.guest import (
+    accounts,
+    changes,
+    installations,
+    memory,
+    placement,
+    reporting,
+    survey,
+    systemd,
+    writing,
+)
+from etcd_component.guest.changes import Changes
+from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.installations import PATRONI
+from etcd_component.guest.survey import Survey
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import (
+    LOOK,
+    PASSWORD,
+    RELOAD,
+    USER,
+    Program,
+    Report,
+    Request,
+)
+
+START_SECONDS = 1.0
+"""A program that rejects its files has ended by then."""
+
+
+class _Target(NamedTuple):
+    """A program, or none, with what it lacks."""
+
+    found: Configuration | None
+    changes: Changes
+    error: str = ""
+
+
+class Visit:
+    """The work for one client. It looks again after each change, and reports only what it sees."""
+
+    def __init__(self, request: Request, siblings: Collection[str] = ()) -> None:
+        """Take the first look. `siblings` are the other clients here. Raises Refusal, OSError."""
+        self._request, self._siblings = request, siblings
+        self._errors: list[str] = []
+        self._written: list[str] = []
+        self._reloaded: set[tuple[str, str]] = set()
+        self._look()
+
+    def run(self) -> Report:
+        """Do what the request's mode allows. Raises Refusal, OSError."""
+        mode = self._request.mode
+        if mode == RELOAD or (mode != LOOK and any(each.changes.paths for each in self._targets)):
+            self._request = replace(self._request, tries_login=True)
+            with memory.locked():
+                self._look()
+                self._write()
+                if mode == RELOAD:
+                    self._reload()
+        return self._report()
+
+    def _look(self) -> None:
+        self._survey: Survey = survey.take(self._request)
+        self._targets = [*map(self._target, self._survey.ours)] or [self._target(None)]
+
+    def _target(self, found: Configuration | None) -> _Target:
+        place = placement.choose(self._request, self._survey, found, self._siblings)
+        try:
+            return _Target(found, changes.decide(self._request, place, found))
+        except Refusal as refusal:
+            return _Target(
+                found,
+                Changes(place, changes.wanted_access(self._request, place), {}, ()),
+                str(refusal),
+            )
+
+    def _write(self) -> None:
+        for number in range(len(self._targets)):
+            for found, missing, _ in self._targets[number : number + 1]:
+                if not missing.paths:
+                    continue
+                affected = [
+                    (each.found, each.changes.result)
+                    for each in self._targets
+                    if each.found and each.changes.result
+                ]
+                try:
+                    writing.apply(self._request, missing, found, affected)
+                except Refusal as refusal:
+                    self._errors.append(str(refusal))
+                self._look()
+                self._written += [path for path in missing.paths if path not in self._outdated()]
+
+    def _reload(self) -> None:
+        pairs = zip(
+            self._targets,
+            self._report().programs if self._survey.ours or self._survey.service else (),
+        )
+        for target, program in sorted(pairs, key=lambda pair: pair[1].role == "leader"):
+            is_wanted = (
+                not program.has_loaded_login
+                if self._request.kind == PATRONI
+                else program.reload_is_due
+            )
+            if not (program.is_running and is_wanted) or {USER, PASSWORD} & {
+                *program.settings.differs
+            }:
+                continue
+            try:
+                self._load(target.found, program)
+                self._reloaded.add((program.unit, program.config))
+            except Refusal as refusal:
+                self._errors.append(str(refusal))
+        self._look()
+
+    def _load(self, found: Configuration | None, program: Program) -> None:
+        if not program.settings.login_works:
+            raise Refusal(
+                f"{program.unit or 'Patroni'} keeps what it has loaded, because a login with its"
+                f" settings fails ({program.settings.login_error}). Fix: see `etcd-cluster status`"
+            )
+        if found and found.is_patroni and found.installation.process:
+            # Few visits need it, and a Python that was built by hand may lack ctypes.
+            from etcd_component.guest import reloading
+
+            reloading.reload(found, found.installation.process)
+            return
+        systemd.restart(program.unit)
+        time.sleep(START_SECONDS)
+        if not any(unit.pid for unit in systemd.units([program.unit])):
+            raise Refusal(
+                f"{program.unit} has stopped after its restart."
+                f" Fix: see `journalctl -u {program.unit}` there"
+            )
+
+    def _outdated(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(path for each in self._targets for path in each.changes.paths))
+
+    def _report(self) -> Report:
+        request, first = self._request, self._targets[0].changes
+        programs = [
+            reporting.of_program(request, each.changes, each.found)
+            for each in self._targets
+            if each.found
+        ]
+        # A login costs etcd a hash of the password, so the same one is not tried twice.
+        settings = reporting.of_directory(replace(request, tries_login=False), first)
+        if programs and not (settings.differs or programs[0].settings.differs):
+            settings = programs[0].settings
+        elif request.tries_login:
+            settings = reporting.of_directory(request, first)
+        if service := self._survey.service:
+            programs.append(reporting.of_service(request, first, service, settings))
+        programs += [
+            reporting.of_other(request, other)
+            for other in self._survey.others
+            if not (other.has_other_scope and self._survey.ours)
+        ]
+        errors = [*self._errors, *(each.error for each in self._targets if each.error)]
+        return Report(
+            request.client,
+            error="; ".join(dict.fromkeys(errors)),
+            directory=str(first.place.directory),
+            settings=settings,
+            programs=tuple(
+                replace(each, was_reloaded=(each.unit, each.config) in self._reloaded)
+                for each in programs
+            ),
+            outdated=self._outdated(),
+            written=tuple(self._written),
+            notes=tuple(self._notes(programs)),
+        )
+
+    def _notes(self, programs: list[Program]) -> Iterator[str]:
+        request = self._request
+        owner = installations.usual_owner(request)
+        if not self._targets[0].changes.place.owner.uid and not accounts.find(owner):
+            yield f"root owns the files until the user {owner} exists. Update again once it does"
+        if request.config and not programs:
+            yield f"{request.config} does not exist yet. Update again once it does"
+        if (request.unit or request.restart) and not any(each.unit for each in programs):
+            yield f"{request.unit or 'its unit'} is not set up there, so nothing is restarted"

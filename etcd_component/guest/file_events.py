@@ -1,0 +1,55 @@
+"""Seeing that other processes read files, with inotify(7)."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import select
+import struct
+import time
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+from etcd_component.shared.io.output import Refusal
+
+_CLOSED_AFTER_READING = 0x10
+_EVENT = "iIII"
+"""Watch, mask, cookie, and the length of a name, which the watch of a file never has."""
+
+
+@contextlib.contextmanager
+def watching(paths: Sequence[Path]) -> Iterator[Callable[[float], int]]:
+    """Yield a function that waits until the files were read in this order. Raises Refusal.
+
+    It takes a time limit, and returns how many of them were.
+    """
+    libc = ctypes.CDLL(None, use_errno=True)
+    descriptor = _checked(libc.inotify_init1(os.O_CLOEXEC))
+
+    def wait(seconds: float) -> int:
+        end, seen = time.monotonic() + seconds, 0
+        while seen < len(watches) and (left := end - time.monotonic()) > 0:
+            if select.select([descriptor], [], [], left)[0]:
+                for watch, mask, _, _ in struct.iter_unpack(_EVENT, os.read(descriptor, 4096)):
+                    if mask & _CLOSED_AFTER_READING and [watch] == watches[seen : seen + 1]:
+                        seen += 1
+        return seen
+
+    try:
+        watches = [
+            _checked(libc.inotify_add_watch(descriptor, bytes(path), _CLOSED_AFTER_READING))
+            for path in paths
+        ]
+        yield wait
+    finally:
+        os.close(descriptor)
+
+
+def _checked(result: int) -> int:
+    if result < 0:
+        raise Refusal(
+            f"a reload cannot be watched ({os.strerror(ctypes.get_errno())}). Fix: raise the limits"
+            " that `sysctl fs.inotify` shows, and update again"
+        )
+    return result

@@ -1,0 +1,116 @@
+"""Whether a program belongs to the client: by its scope, and by the etcd that it uses."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest import accounts, configuration, etcd_login
+from etcd_component.guest.access import Access, Paths
+from etcd_component.guest.accounts import Account
+from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.delivery import CA_FILE, CERTIFICATE_FILE, KEY_FILE, Request
+
+_MIGRATE = "Fix: to change the DCS, follow `etcd-cluster help move-patroni`"
+
+
+def urls(request: Request) -> tuple[str, ...]:
+    """Return the URLs of our voters."""
+    return tuple(f"https://{endpoint}" for endpoint in request.endpoints)
+
+
+def has_scope(request: Request, found: Configuration) -> bool:
+    """Return whether the client may use the program's keys, or may still give it some."""
+    config = found.installation.config
+    if not found.dcs and config and config.is_dir():
+        # The delivered file supplies what a new Patroni lacks.
+        namespace, _, scope = request.keys.strip("/").rpartition("/")
+        values = {"namespace": namespace or scope, "scope": scope, **found.values}
+        if configuration.prefix(values).startswith(request.keys):
+            return True
+    return found.keys.startswith(request.keys) or not found.keys
+
+
+def other_dcs(request: Request, found: Configuration) -> str:
+    """Return why the program's DCS is not shown to be our cluster; empty if it is or has none."""
+    installation = found.installation
+    if found.dcs not in {"", ETCD3}:
+        return f"{installation.title} has the DCS `{found.dcs}`, and was left alone. {_MIGRATE}"
+    if not (found.dcs or installation.process):
+        return ""
+    is_ours = leads_to_us(request, installation.account, found.access)
+    if is_ours or (is_ours is None and _was_here(request, found)):
+        return ""
+    listed = ", ".join(found.access.endpoints) or "no endpoint"
+    if is_ours is False:
+        return f"{installation.title} uses another etcd ({listed}), and was left alone. {_MIGRATE}"
+    return (
+        f"{installation.title} lists {listed}, and nothing shows that it uses this cluster, so it"
+        f" was left alone. {_MIGRATE}; if it does use this one, add {request.endpoints[0]} to its"
+        " endpoints"
+    )
+
+
+def leads_to_us(request: Request, account: Account, access: Access) -> bool | None:
+    """Return whether endpoints are those of our cluster; None if they do not tell."""
+    if {*access.urls} & {*urls(request)}:
+        return True
+    if etcd_login.answers_without_tls(access):
+        return False
+    if theirs := etcd_login.cluster_id(account, access):
+        with _requested(request) as ours:
+            own_id = etcd_login.cluster_id(accounts.own(), ours)
+        return theirs == own_id if own_id else None
+    return None
+
+
+def _was_here(request: Request, found: Configuration) -> bool:
+    """Return whether a program used our cluster, although none of its endpoints says so.
+
+    A common CA alone shows nothing, because two clusters may share one.
+    """
+    account, keys = found.installation.account, found.keys or request.keys
+    if found.is_patroni and found.installation.process:
+        return _has_key(request, f"{keys}members/{found.name}")
+    if found.access.password:
+        with contextlib.suppress(errors.ApiError):
+            etcd_login.log_in(
+                account, found.access._replace(urls=urls(request)), request.kind, keys
+            )
+            return True
+    certificate = accounts.read_as(account, found.access.paths.cert)
+    if certificate == request.files[CERTIFICATE_FILE]:
+        return True
+    # Its password or certificate has ended meanwhile.
+    return (
+        found.access.user.partition("+")[0] in {request.client, *request.former_names}
+        and certificates.issuer_end(certificate, request.files[CA_FILE]) is not None
+        and _has_key(request, f"{keys}initialize" if found.is_patroni else keys)
+    )
+
+
+def _has_key(request: Request, key: str) -> bool:
+    with contextlib.suppress(errors.ApiError), _requested(request) as ours:
+        return etcd_login.read(accounts.own(), ours, [key]) != [None]
+    return False
+
+
+@contextlib.contextmanager
+def _requested(request: Request) -> Iterator[Access]:
+    """Yield the access of the request, with its files only in memory."""
+    with contextlib.ExitStack() as stack:
+        paths = []
+        for name in (CA_FILE, CERTIFICATE_FILE, KEY_FILE):
+            file = stack.enter_context(
+                os.fdopen(os.memfd_create(name))
+                if hasattr(os, "memfd_create")
+                else tempfile.TemporaryFile("r")  # noqa: SIM115
+            )
+            paths.append(f"/proc/self/fd/{file.fileno()}")
+            Path(paths[-1]).write_text(request.files[name], encoding="utf-8")
+        yield Access(urls(request), Paths(*paths), request.user, request.password)

@@ -1,0 +1,151 @@
+"""The Patronis or vip-managers of a server, running or stopped, or the unit of another client."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest import accounts, processes, safe_files, systemd
+from etcd_component.guest.accounts import Account
+from etcd_component.guest.processes import Process
+from etcd_component.guest.systemd import Unit
+from etcd_component.shared.protocol.delivery import Request
+
+PATRONI, VIP_MANAGER = "patroni", "vip-manager"
+ETC = Path("/etc")
+LINK = "zz-etcd.yml"
+"""Our entry in Patroni's configuration directory, where the last name wins."""
+
+
+class Installation(NamedTuple):
+    """How a program runs, or would be started."""
+
+    kind: str
+    account: Account
+    unit: Unit | None = None
+    process: Process | None = None
+    config: Path | None = None
+    """The file or directory that it is given."""
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """That of the process, else that of the next start."""
+        start = self.process or self.unit
+        return start.environment if start else {}
+
+    @property
+    def flags(self) -> dict[str, str]:
+        """Its long options by name."""
+        start = self.process or self.unit
+        return _flags(start.argv) if start else {}
+
+    @property
+    def directory(self) -> Path:
+        """Its working directory."""
+        start = self.process or self.unit
+        return Path("/", start.directory if start else "")
+
+    @property
+    def unit_name(self) -> str:
+        """Empty if systemd does not run it."""
+        return self.unit.name if self.unit else ""
+
+    @property
+    def title(self) -> str:
+        """Its name in a message."""
+        return self.unit_name or ("Patroni" if self.kind == PATRONI else self.kind)
+
+
+def usual_owner(request: Request) -> str:
+    """Return the user that the client names, or that of its kind."""
+    return request.owner or ("postgres" if request.kind == PATRONI else "root")
+
+
+def find(request: Request) -> list[Installation]:
+    """Return all of the client's kind, whatever their scope. Raises Refusal."""
+    named = [request.unit] if request.unit else []
+    if request.kind not in {PATRONI, VIP_MANAGER}:
+        units = systemd.units(named) if named else []
+        return [_installation(request, unit, processes.find(unit.pid)) for unit in units]
+    running = processes.running(request.kind)
+    named += [f"{request.kind}.service", f"*{request.kind}*.service", *_debian_units(request)]
+    units = systemd.units([*named, *(process.unit for process in running if process.unit)])
+    found = [*_running(request, running, units)]
+    for stopped in _stopped(request, [unit for unit in units if not _has_process(unit, running)]):
+        if not any(_covers(each, stopped) for each in found):
+            found.append(stopped)
+    return found or _without_unit(request)
+
+
+def _debian_units(request: Request) -> list[str]:
+    """Return instances such as `patroni@15-main`, which systemd forgets while they are stopped."""
+    names = sorted(file.stem for file in (ETC / PATRONI).glob("*.yml"))
+    return [
+        f"{request.kind}@{name}.service" for name in names if re.fullmatch(r"[\d.]+-[\w.-]+", name)
+    ]
+
+
+def _has_process(unit: Unit, running: Sequence[Process]) -> bool:
+    return any(process.unit == unit.name for process in running)
+
+
+def _running(
+    request: Request, running: Sequence[Process], units: Sequence[Unit]
+) -> Iterator[Installation]:
+    for process in running:
+        unit = next((each for each in units if each.name == process.unit), None)
+        if unit and not (unit.pid == process.pid or _is_of_kind(request, unit)):
+            unit = None  # Such as that of cron or supervisord.
+        # Any user can give a process this name, and would then be given the files.
+        if unit or process.account.name in {"root", usual_owner(request)}:
+            yield _installation(request, unit, process)
+
+
+def _is_of_kind(request: Request, unit: Unit) -> bool:
+    return unit.name == request.unit or request.kind in unit.name
+
+
+def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
+    variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_TRIGGER_KEY")
+    for unit in units:
+        found = _installation(request, unit, None)
+        has_files = found.config is not None and found.config.exists()
+        # A unit that runs without a process of this program runs something else, or a container.
+        if not unit.pid and (has_files or any(map(variable.fullmatch, unit.environment))):
+            yield found
+
+
+def _without_unit(request: Request) -> list[Installation]:
+    """Return a stopped Patroni that only its files give away."""
+    account = accounts.find(usual_owner(request)) or accounts.own()
+    if request.config and Path(request.config).exists():
+        return [Installation(PATRONI, account, config=Path(request.config))]
+    is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
+    if request.kind == PATRONI and is_linked:
+        return [Installation(PATRONI, account, config=ETC / PATRONI)]
+    return []
+
+
+def _covers(one: Installation, other: Installation) -> bool:
+    if not (one.config and other.config):
+        return False
+    return any(safe_files.is_same(one.config, path) for path in (other.config, other.config.parent))
+
+
+def _installation(request: Request, unit: Unit | None, process: Process | None) -> Installation:
+    start = process or unit
+    assert start
+    account = start.account if isinstance(start, Process) else accounts.find(start.user)
+    words = processes.arguments(request.kind, start.argv)
+    if request.kind == PATRONI:
+        path = next((word for word in words if not word.startswith("-")), "")
+    else:
+        path = _flags(words).get("config") or start.environment.get("VIP_CONFIG", "")
+    config = Path("/", start.directory, path) if path else None
+    return Installation(request.kind, account or accounts.own(), unit, process, config)
+
+
+def _flags(argv: Sequence[str]) -> dict[str, str]:
+    return dict(re.findall(r"\0--([\w-]+)(?:=|\0(?!--))([^\0]*)", "\0" + "\0".join(argv)))

@@ -1,0 +1,62 @@
+"""Reads the requests from the standard input, and prints their reports."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+import traceback
+from collections.abc import Sequence
+from dataclasses import asdict
+
+from etcd_component.guest.delivery import Visit
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import Report, Request
+
+_LONGEST_SECONDS = 600
+"""A guest that hangs, as on a dead mount, must give up its lock."""
+
+
+def main() -> None:
+    """Serve all requests."""
+    records = json.loads(sys.stdin.buffer.read())
+    if os.getuid():
+        sys.exit("the login is not root, and sudo is turned off")
+    os.umask(0o022)
+    os.chdir("/")
+    os.environ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin"
+    signal.alarm(_LONGEST_SECONDS)
+    # Another user may be unable to read Python's library, so load the codec of host names now.
+    "host".encode("idna")
+    requests = [
+        Request(
+            **{
+                key: tuple(value) if isinstance(value, list) else value
+                for key, value in record.items()
+            }
+        )  # type: ignore[arg-type]
+        for record in records
+    ]
+    sys.stdout.write(json.dumps({"reports": [*map(asdict, serve(requests))]}) + "\n")
+
+
+def serve(requests: Sequence[Request]) -> list[Report]:
+    """Return the reports. One client's failure does not affect the next."""
+    names = {request.client for request in requests}
+    return [
+        _served(request, names - {request.client, *request.former_names}) for request in requests
+    ]
+
+
+def _served(request: Request, siblings: set[str]) -> Report:
+    try:
+        return Visit(request, siblings).run()
+    except Refusal as refusal:
+        problem = str(refusal)
+    except OSError as error:
+        problem = f"{error.filename or 'a file'} cannot be used: {error.strerror}"
+    except Exception as error:  # noqa: BLE001 - its text may quote a password
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        problem = f"unexpected {type(error).__name__} in {frame.filename}, line {frame.lineno}"
+    return Report(request.client, problem, has_answered=False)

@@ -1,0 +1,197 @@
+"""Where a client's files belong on this server, and who owns them."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest import (
+    access,
+    accounts,
+    configuration,
+    file_set,
+    identity,
+    installations,
+    safe_files,
+    yaml_edit,
+)
+from etcd_component.guest.access import Paths
+from etcd_component.guest.accounts import Account
+from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.guest.installations import PATRONI, VIP_MANAGER
+from etcd_component.guest.survey import Survey
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.delivery import CA_FILE, CERTIFICATE_FILE, KEY_FILE, Request
+from etcd_component.shared.values.json_object import json_object
+
+USUAL_NAMES = Paths(CA_FILE, CERTIFICATE_FILE, KEY_FILE)
+VARIABLES = "etcdctl.env"
+_USUAL = {PATRONI: "patroni/etcd", VIP_MANAGER: "vip-manager", "kubernetes": "kubernetes/pki/etcd"}
+_SEPARATE_CA = "etcd-ca.crt"
+"""The name of our CAs beside another tool's `ca.crt`."""
+
+
+class Placement(NamedTuple):
+    """The place of one set of files."""
+
+    directory: Path
+    names: Paths
+    owner: Account
+
+    @property
+    def paths(self) -> Paths:
+        """Those of the CAs, the certificate and the key."""
+        return Paths(*(str(self.directory / name) for name in self.names))
+
+
+def marker(request: Request) -> str:
+    """Return the text that says whose a set is."""
+    return json.dumps({key: getattr(request, key) for key in ("cluster", "client", "kind", "keys")})
+
+
+def choose(
+    request: Request, survey: Survey, found: Configuration | None, siblings: Collection[str]
+) -> Placement:
+    """Return the place for one program or for none. Raises Refusal, OSError.
+
+    `siblings` are the other clients of this server.
+    """
+    in_use = _in_use(request, found) if found else None
+    for directory in _candidates(request, in_use):
+        is_used = in_use is not None and safe_files.is_same(directory, in_use)
+        names = _names(directory, found, is_used=is_used)
+        place = Placement(directory, names, _owner(request, survey, found, directory / names.key))
+        holder = _other_program(place, survey) or _other_client(
+            request, place, siblings, is_used=is_used
+        )
+        if not holder:
+            return place
+        if is_used and holder in {f"the {request.kind} client {name}" for name in siblings}:
+            break  # Two clients would take turns in one program.
+    raise Refusal(
+        f"{directory} has the files of {holder}. Fix: give this client another `directory` or other"
+        " `hosts`, or delete that directory if nothing uses it"
+    )
+
+
+def _in_use(request: Request, found: Configuration) -> Path | None:
+    """Return the directory of the program's certificate, unless that is another tool's."""
+    cert, key = Path(found.access.paths.cert), Path(found.access.paths.key)
+    if cert == key or cert.parent != key.parent or "server" in {cert.stem, key.stem}:
+        return None
+    account = found.installation.account
+    if (cert.name, key.name) == USUAL_NAMES[1:]:
+        # The program's user may edit these paths, and must not choose where root writes.
+        is_known = cert.exists() or (cert.parent / file_set.CURRENT).is_symlink()
+        is_own = cert.parent.is_dir() and cert.parent.stat().st_uid == account.uid
+        return cert.parent if is_known or is_own else None
+    pem = accounts.read_as(account, cert)
+    parsed = certificates.first(pem)
+    is_copy = (
+        parsed is not None
+        and not parsed.names
+        and certificates.issuer_end(pem, request.files[CA_FILE]) is not None
+        and "PRIVATE KEY" in accounts.read_as(account, key)
+        and not _has_other_use(found, cert)
+    )
+    return cert.parent if is_copy or all(map(file_set.is_linked, (cert, key))) else None
+
+
+def _candidates(request: Request, in_use: Path | None) -> Iterator[Path]:
+    if request.directory:
+        yield Path(request.directory)
+        return
+    if in_use:
+        yield in_use
+    clients = installations.ETC / "etcd-client"
+    usual = [installations.ETC / _USUAL[request.kind]] if request.kind in _USUAL else []
+    yield from (path for path in (*usual, *sorted(clients.glob("*/"))) if _is_marked(request, path))
+    copied = (clients / name for name in (*request.former_names, request.client))
+    yield from (path for path in copied if (path / CERTIFICATE_FILE).exists())
+    yield from (*usual, clients / request.client, clients / f"{request.cluster}-{request.client}")
+
+
+def _is_marked(request: Request, directory: Path) -> bool:
+    with contextlib.suppress(OSError, Refusal):
+        mark = json_object(safe_files.text(directory / file_set.MARKER))
+        names = (request.client, *request.former_names)
+        return mark.get("cluster") == request.cluster and mark.get("client") in names
+    return False
+
+
+def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Paths:
+    names = USUAL_NAMES
+    if found and is_used:
+        ca, cert, key = map(Path, found.access.paths)
+        names = Paths(CA_FILE, cert.name, key.name)
+        has_cas = certificates.first(accounts.read_as(found.installation.account, ca))
+        if ca.parent == cert.parent and ca != cert and (has_cas or file_set.is_linked(ca)):
+            names = names._replace(ca=ca.name)
+    ca = directory / names.ca
+    is_shared = any((directory / name).exists() for name in ("server.crt", "ca.key"))
+    if (is_shared or (found and _has_other_use(found, ca))) and not file_set.is_linked(ca):
+        return names._replace(ca=_SEPARATE_CA)
+    return names
+
+
+def _has_other_use(found: Configuration, path: Path) -> bool:
+    """Return whether a file also serves Patroni's REST API or PostgreSQL."""
+    rest = [value for key, value in found.values.items() if key != ETCD3]
+    return found.is_patroni and repr(str(path)) in repr(rest)
+
+
+def _owner(request: Request, survey: Survey, found: Configuration | None, key: Path) -> Account:
+    installation = found.installation if found else survey.service
+    if not request.owner:
+        if installation and installation.account.uid:
+            return installation.account
+        if (file := safe_files.read(key)) and file.uid:
+            return accounts.find(file.uid) or accounts.own()
+    return accounts.find(installations.usual_owner(request)) or accounts.own()
+
+
+def _other_program(place: Placement, survey: Survey) -> str:
+    for other in survey.others:
+        ours = (*place.paths, place.directory / f"{other.installation.kind}.yml")
+        theirs = (*other.found.access.paths, *other.found.texts) if other.found else ()
+        if any(safe_files.is_same(one, path) for one in ours for path in theirs if path):
+            return other.installation.title
+    return ""
+
+
+def _other_client(
+    request: Request, place: Placement, siblings: Collection[str], *, is_used: bool
+) -> str:
+    directory = place.directory
+    mark = json_object(safe_files.text(directory / file_set.MARKER))
+    if mark and not _is_marked(request, directory):
+        is_same = is_used or (mark.get("cluster"), mark.get("keys")) == (
+            request.cluster,
+            request.keys,
+        )
+        if not is_same or mark.get("kind") != request.kind or mark.get("client") in siblings:
+            return f"the {mark.get('kind')} client {mark.get('client')}"
+    copied = access.of_variables(safe_files.text(directory / VARIABLES))
+    if not mark and copied.user in siblings:
+        return f"the client {copied.user}"
+    if not mark and request.kind != PATRONI and (directory / "patroni.yml").exists():
+        return "Patroni"
+    if is_used:
+        return ""
+    if not mark and not has_scope(request, safe_files.text(directory / "patroni.yml")):
+        return "a Patroni with another scope"
+    is_ours = identity.leads_to_us(request, place.owner, copied._replace(paths=place.paths))
+    return "a client of another etcd" if is_ours is False else ""
+
+
+def has_scope(request: Request, text: str) -> bool:
+    """Return whether the text of a `patroni.yml` names no keys but the client's."""
+    with contextlib.suppress(Refusal):
+        values = yaml_edit.load(text, "")
+        keys = configuration.prefix({"scope": "/", **values}) if "namespace" in values else ""
+        return keys.startswith(request.keys) or request.keys.startswith(keys)
+    return True

@@ -1,0 +1,216 @@
+"""What a server has, compared with the request. Nothing secret gets into a report."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from dataclasses import replace
+from pathlib import Path
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest import (
+    access,
+    accounts,
+    configuration,
+    etcd_login,
+    file_set,
+    memory,
+    safe_files,
+    texts,
+)
+from etcd_component.guest.access import Access
+from etcd_component.guest.accounts import Account
+from etcd_component.guest.changes import Changes, file_to_edit, kept_copy
+from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.installations import Installation
+from etcd_component.guest.placement import VARIABLES
+from etcd_component.guest.survey import LeftAlone
+from etcd_component.shared.protocol import delivery
+from etcd_component.shared.protocol.delivery import Program, Request, Settings
+
+_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[\w+/=\s]+-----END CERTIFICATE-----\n?")
+
+
+def of_directory(request: Request, changes: Changes) -> Settings:
+    """Return what the delivered files say."""
+    place = changes.place
+    found = access.of_variables(accounts.read_as(place.owner, place.directory / VARIABLES))
+    return _settings(request, place.owner, found._replace(paths=place.paths), request.keys)
+
+
+def of_program(request: Request, changes: Changes, found: Configuration) -> Program:
+    """Return the report on a Patroni or vip-manager of the client."""
+    installation, process = found.installation, found.installation.process
+    result = changes.result or found
+    program = replace(
+        _identified(installation, found),
+        problem=obstacle(request, changes, result),
+        overrides=_overrides(request, changes, result),
+    )
+    in_effect = found.access
+    if process and found.is_patroni:
+        loaded = memory.recall(found, process)
+        in_effect = in_effect._replace(paths=loaded.paths)
+        program = replace(
+            program,
+            needs_restart=not all(map(safe_files.is_same, loaded.paths, found.access.paths)),
+            has_loaded_login=loaded.has_login,
+            reload_is_due=loaded.reload_is_due,
+        )
+    else:
+        program = _with_age(request, changes, installation, program)
+    wanted = replace(request, endpoints=changes.wanted.endpoints)
+    settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
+    if _next_start(found).access.login != found.access.login:
+        settings = replace(
+            settings, differs=tuple(dict.fromkeys([*settings.differs, delivery.PASSWORD]))
+        )
+    has_role = found.is_patroni and process and settings.login_works
+    return replace(program, settings=settings, role=_role(found, in_effect) if has_role else "")
+
+
+def of_service(
+    request: Request, changes: Changes, service: Installation, settings: Settings
+) -> Program:
+    """Return the report on the unit of a client, which is taken to read the delivered files."""
+    return _with_age(request, changes, service, replace(_identified(service), settings=settings))
+
+
+def of_other(request: Request, other: LeftAlone) -> Program:
+    """Return the report on a program that gets no settings."""
+    found = other.found.access if other.found else Access()
+    settings = _settings(replace(request, tries_login=False), other.installation.account, found, "")
+    program = _identified(other.installation, other.found)
+    return replace(program, settings=settings, problem=other.problem, is_foreign=other.is_foreign)
+
+
+def _identified(installation: Installation, found: Configuration | None = None) -> Program:
+    program = Program(
+        installation.unit_name, bool(installation.process), str(installation.config or "")
+    )
+    if not (found and found.is_patroni):
+        return program
+    return replace(
+        program, name=found.name, scope=str(found.values.get("scope", "")), prefix=found.keys
+    )
+
+
+def _with_age(
+    request: Request, changes: Changes, installation: Installation, program: Program
+) -> Program:
+    """Compare the start of a process with the last delivery. A user's own edit restarts nothing."""
+    if not installation.process:
+        return program
+    paths = [*map(Path, changes.place.paths), changes.place.directory / file_set.CURRENT]
+    if installation.config:
+        paths.append(kept_copy(installation.config))
+    times = (path.lstat().st_mtime for path in paths if path.exists())
+    is_older = installation.process.started < max(times, default=0)
+    is_due = is_older and request.restart and bool(installation.unit)
+    return replace(
+        program, needs_restart=is_older, has_loaded_login=not is_older, reload_is_due=is_due
+    )
+
+
+def _settings(request: Request, account: Account, found: Access, keys: str) -> Settings:
+    ca, certificate, key = (accounts.read_as(account, path) for path in found.paths)
+
+    def has(text: str, name: str) -> bool:
+        return text.split() == request.files[name].split()
+
+    same = {
+        delivery.USER: found.user == (request.user if request.password else ""),
+        delivery.PASSWORD: found.password == request.password,
+        delivery.CERTIFICATE: has(certificate, delivery.CERTIFICATE_FILE)
+        and has(key, delivery.KEY_FILE),
+        delivery.TRUST: has(ca, delivery.CA_FILE),
+        delivery.ENDPOINTS: {*found.endpoints} == {*request.endpoints},
+    }
+    settings = Settings(
+        found.user,
+        found.endpoints,
+        "".join(_CERTIFICATE.findall(certificate)),
+        "".join(_CERTIFICATE.findall(ca)),
+        tuple(part for part, is_same in same.items() if not is_same),
+    )
+    if not request.tries_login:
+        return settings
+    try:
+        etcd_login.log_in(account, found, request.kind, keys)
+    except errors.ApiError as error:
+        return replace(settings, login_error=str(error))
+    return replace(settings, login_works=True)
+
+
+def _role(found: Configuration, in_effect: Access) -> str:
+    keys = [f"{found.keys}leader", f"{found.keys}members/{found.name}"]
+    with contextlib.suppress(errors.ApiError):
+        leader, member = etcd_login.read(found.installation.account, in_effect, keys)
+        return "leader" if leader == found.name else "replica" * bool(member)
+    return ""
+
+
+def _next_start(found: Configuration) -> Configuration:
+    """Return the configuration with the variables that the unit has got since its start."""
+    unit, process = found.installation.unit, found.installation.process
+    if not (unit and process) or unit.environment.items() <= process.environment.items():
+        return found
+    restarted = process._replace(environment={**process.environment, **unit.environment})
+    return configuration.evaluated(found.installation._replace(process=restarted), found.texts)
+
+
+def _is_connected(request: Request, changes: Changes, result: Configuration) -> bool:
+    """Return whether the program reads a file that has our keys."""
+    own = changes.place.directory / f"{request.kind}.yml"
+    reads_own = own.name in changes.files and any(
+        safe_files.is_same(own, path) for path in result.texts
+    )
+    return reads_own or bool(changes.link or file_to_edit(request, result))
+
+
+def _overrides(request: Request, changes: Changes, result: Configuration) -> tuple[str, ...]:
+    wanted, names = changes.wanted, []
+    is_connected = _is_connected(request, changes, result)
+    for each in (result, _next_start(result)):
+        found = each.access
+        same = dict(
+            zip(("cacert", "cert", "key"), map(safe_files.is_same, found.paths, wanted.paths))
+        )
+        same.update(username=found.user == wanted.user, password=found.password == wanted.password)
+        same["hosts"] = {*found.endpoints} == {*wanted.endpoints}
+        same["protocol"] = all(url.startswith("https:") for url in found.urls)
+        last = {
+            key: name
+            for name, layer in each.layers.items()
+            for key in configuration.etcd_section(request.kind, layer)
+            if is_connected or Path(name) not in each.texts
+        }
+        in_effect = configuration.etcd_section(request.kind, each.values)
+        keys = [key for key in texts.RIVALS if key in in_effect] or [
+            key for key in same if not same[key]
+        ]
+        names += [last[key] for key in keys if key in last]
+    return tuple(dict.fromkeys(names))
+
+
+def obstacle(request: Request, changes: Changes, result: Configuration) -> str:
+    """Return why a program will not read the requested settings, with the fix; else empty."""
+    installation = result.installation
+    if overrides := _overrides(request, changes, result):
+        fix = "delete them there"
+        if any(Path(name) not in result.texts for name in overrides):
+            fix += ", and restart it" + " in a pause" * result.is_patroni
+        if not result.texts:
+            fix = f"give it a configuration file, {fix}"
+        return (
+            f"{installation.title} takes settings for etcd from {', '.join(overrides)}, which beat"
+            f" the delivered ones. Fix: {fix}"
+        )
+    if _is_connected(request, changes, result) or result.access == changes.wanted:
+        return ""
+    if not result.texts:
+        return f"{installation.title} reads no configuration file. Fix: start it with one"
+    return (
+        f"{installation.title} reads {max(result.texts)}, which the client does not name, so only"
+        " the files are delivered. Fix: set the client's `config` to that path"
+    )

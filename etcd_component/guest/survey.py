@@ -1,0 +1,76 @@
+"""The programs of a server, sorted into those of the client and all others."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest import configuration, identity, installations, safe_files
+from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.installations import PATRONI, VIP_MANAGER, Installation
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import Request
+
+
+class LeftAlone(NamedTuple):
+    """A program that gets no settings."""
+
+    installation: Installation
+    found: Configuration | None
+    """None if it cannot be read."""
+    problem: str
+    is_foreign: bool = False
+    has_other_scope: bool = False
+
+
+class Survey(NamedTuple):
+    """All programs of a client's kind."""
+
+    ours: list[Configuration]
+    others: list[LeftAlone]
+    service: Installation | None = None
+    """The unit of a client whose configuration we do not know."""
+
+
+def take(request: Request) -> Survey:
+    """Find and read the programs. Raises Refusal."""
+    installed = installations.find(request)
+    if request.kind not in {PATRONI, VIP_MANAGER}:
+        return Survey([], [], next(iter(installed), None))
+    survey = Survey([], [])
+    for installation in installed:
+        try:
+            found = configuration.read(installation)
+        except Refusal as refusal:
+            survey.others.append(LeftAlone(installation, None, str(refusal)))
+            continue
+        if left := _left_alone(request, found):
+            survey.others.append(left)
+        else:
+            survey.ours.append(found)
+    return survey
+
+
+def named_file(request: Request, found: Configuration) -> Path | None:
+    """Return the file that the client names, as the program knows it."""
+    same = (path for path in found.texts if safe_files.is_same(path, request.config))
+    return next(same, None) if request.config else None
+
+
+def _left_alone(request: Request, found: Configuration) -> LeftAlone | None:
+    installation = found.installation
+    if not identity.has_scope(request, found):
+        problem = (
+            f"{installation.title} uses {found.keys or 'another namespace'}, but the client has"
+            f" {request.keys}, so it was left alone. Fix: correct the client's `prefix` or `hosts`"
+        )
+        return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
+    if problem := identity.other_dcs(request, found):
+        return LeftAlone(installation, found, problem, is_foreign=True)
+    if request.unit and installation.unit_name not in {"", request.unit}:
+        problem = (
+            f"{installation.title} was left alone, because the client names {request.unit}."
+            " Fix: correct or delete the client's `unit`"
+        )
+        return LeftAlone(installation, found, problem)
+    return None

@@ -1,0 +1,93 @@
+"""What systemd knows of units."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import shlex
+import subprocess
+from collections.abc import Iterable
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import RELOAD_SECONDS
+
+_PROPERTIES = "Id,LoadState,MainPID,User,ExecStart,Environment,EnvironmentFiles,WorkingDirectory"
+
+
+class Unit(NamedTuple):
+    """A service, as its next start would run it."""
+
+    name: str
+    pid: int
+    user: str
+    argv: list[str]
+    environment: dict[str, str]
+    directory: str
+
+
+def units(names: Iterable[str]) -> list[Unit]:
+    """Return the installed units with these names or patterns. Raises Refusal."""
+    if not Path("/run/systemd/system").is_dir():
+        return []
+    shown = _systemctl("show", "--all", f"--property={_PROPERTIES}", "--", *names)
+    found = [parsed(block) for block in shown.split("\n\n") if "LoadState=loaded" in block]
+    return [*{unit.name: unit for unit in found}.values()]
+
+
+def parsed(block: str) -> Unit:
+    """Return the unit that `systemctl show` describes."""
+    values = dict(line.partition("=")[::2] for line in block.splitlines())
+    environment = dict(word.partition("=")[::2] for word in _words(values.get("Environment", "")))
+    for file in re.findall(r"(?m)^EnvironmentFiles=(.*) \(", block):
+        environment.update(variables(files.read_text(Path(file))))
+    line = values.get("ExecStart", "").partition("argv[]=")[2].partition(" ; ")[0]
+    line = re.sub(r"\$\{?(\w+)\}?", lambda name: environment.get(name[1], ""), line)
+    return Unit(
+        values["Id"],
+        int(values.get("MainPID") or 0),
+        values.get("User") or "root",
+        line.split(),
+        environment,
+        values.get("WorkingDirectory", "").lstrip("!-") or "/",
+    )
+
+
+def variables(text: str) -> dict[str, str]:
+    """Return the assignments in a file for systemd or a shell."""
+    found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)=(.*)", text)
+    return {name: " ".join(_words(value)) for name, value in found}
+
+
+def _words(text: str) -> list[str]:
+    with contextlib.suppress(ValueError):
+        return shlex.split(text)
+    return text.split()
+
+
+def restart(unit: str) -> None:
+    """Restart a unit if it runs. Raises Refusal."""
+    _systemctl("try-restart", "--", unit, seconds=RELOAD_SECONDS)
+
+
+def journal(pid: int, since: float) -> str:
+    """Return what a process has logged since a time; empty if that cannot be read."""
+    with contextlib.suppress(OSError, subprocess.SubprocessError):
+        return _run(["journalctl", "-qo", "cat", f"--since=@{since:.6f}", f"_PID={pid}"], 10)
+    return ""
+
+
+def _systemctl(*arguments: str, seconds: float = 10) -> str:
+    try:
+        return _run(["systemctl", *arguments], seconds)
+    except (OSError, subprocess.SubprocessError):
+        raise Refusal(
+            f"`systemctl {arguments[0]} {arguments[-1]}` has failed. Fix: see `journalctl -e` there"
+        ) from None
+
+
+def _run(argv: list[str], seconds: float) -> str:
+    done = subprocess.run(argv, input=b"", capture_output=True, timeout=seconds, check=True)
+    return done.stdout.decode(errors="replace")

@@ -1,0 +1,82 @@
+"""The texts that a client's files should have, with the settings that users have added."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import shlex
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.guest import placement, yaml_edit
+from etcd_component.guest.access import DISCOVERY
+from etcd_component.guest.configuration import ETCD3, VIP_KEYS
+from etcd_component.guest.placement import USUAL_NAMES, Placement
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import DIRECTORY, Request
+
+PATRONI_FILE, VIP_FILE = "patroni.yml", "vip-manager.yml"
+RIVALS = ("url", "proxy", *DISCOVERY)
+"""The keys of Patroni that beat `hosts`. The first two also replace the login."""
+_HEADER = "# Patroni uses keys "
+
+
+def rendered(request: Request, place: Placement) -> dict[str, str]:
+    """Return the requested texts, with the names and paths that they have in this place."""
+    names = dict(zip(USUAL_NAMES, place.names))
+    return {
+        names.get(name, name): _placed(name, text, place) for name, text in request.files.items()
+    }
+
+
+def _placed(name: str, text: str, place: Placement) -> str:
+    for usual, path in zip(USUAL_NAMES, place.paths):
+        in_yaml = json.dumps(path, ensure_ascii=False)[1:-1]
+        quoted = {"env": shlex.quote(path), "args": path}.get(name.rpartition(".")[2], in_yaml)
+        text = text.replace(f"{DIRECTORY}/{usual}", quoted)
+    return text
+
+
+def is_patronis_own(text: str) -> bool:
+    """Return whether a `patroni.yml` is a whole configuration, and not one that we have written."""
+    return bool(re.search(r"""(?m)(^|[{,])\s*["']?(postgresql|restapi|name)["']?:""", text))
+
+
+def carried_over(request: Request, name: str, present: str, new: str, place: Placement) -> str:
+    """Return the new text of a file in the set. Raises Refusal."""
+    path = place.directory / name
+    if present == new or not present.strip() or not name.endswith((".yml", ".yaml")):
+        return new
+    if name == PATRONI_FILE:
+        with contextlib.suppress(Refusal):
+            if placement.has_scope(request, present):
+                return with_settings(name, present, new, path)
+        return new
+    if name == VIP_FILE:
+        return with_settings(name, present, new, path)
+    keys = ("etcd", "external") if name == "kubeadm.yaml" else ()
+    values = yaml_edit.section(yaml_edit.load(new, name), *keys)
+    if not keys:
+        return yaml_edit.edited(present, keys, values, path)
+    return "".join(
+        yaml_edit.edited(part, keys, values, path)
+        if re.search(r"(?m)^kind: *\W?ClusterConfiguration", part)
+        else part
+        for part in re.split(r"(?m)^(?=---)", present)
+    )
+
+
+def with_settings(name: str, present: str, new: str, path: object) -> str:
+    """Return a configuration with our keys as the rendered file `name` has them. Raises Refusal."""
+    wanted = yaml_edit.load(new, name)
+    if name == VIP_FILE:
+        return yaml_edit.edited(present, (), _with_deleted(wanted, *VIP_KEYS), path)
+    if present.startswith(_HEADER):
+        present = re.sub(r"\A[^\r\n]*", lambda _: new.partition("\n")[0], present)
+    values = _with_deleted(wanted[ETCD3], "host", "srv_suffix", *RIVALS)
+    return yaml_edit.edited(present, (ETCD3,), values, path)
+
+
+def _with_deleted(values: Mapping[str, Any], *keys: str) -> dict[str, Any]:
+    return {**values, **{key: None for key in keys if key not in values}}
