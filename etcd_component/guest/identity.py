@@ -58,7 +58,7 @@ def other_dcs(request: Request, found: Configuration) -> str:
 
 def leads_to_us(request: Request, account: Account, access: Access) -> bool | None:
     """Return whether endpoints are those of our cluster; None if they do not tell."""
-    if {*access.urls} & {*urls(request)}:
+    if {*access.endpoints} & {*request.endpoints}:
         return True
     if etcd_login.answers_without_tls(access):
         return False

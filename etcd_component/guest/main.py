@@ -29,15 +29,7 @@ def main() -> None:
     signal.alarm(_LONGEST_SECONDS)
     # Another user may be unable to read Python's library, so load the codec of host names now.
     "host".encode("idna")
-    requests = [
-        Request(
-            **{
-                key: tuple(value) if isinstance(value, list) else value
-                for key, value in record.items()
-            }
-        )  # type: ignore[arg-type]
-        for record in records
-    ]
+    requests = [Request(**record) for record in records]
     sys.stdout.write(json.dumps({"reports": [*map(asdict, serve(requests))]}) + "\n")
 
 

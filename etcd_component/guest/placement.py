@@ -139,7 +139,7 @@ def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Pa
 
 
 def _has_other_use(found: Configuration, path: Path) -> bool:
-    """Return whether a file also serves Patroni's REST API or PostgreSQL."""
+    """Return whether a file serves Patroni outside `etcd3`, as in its REST API."""
     rest = [value for key, value in found.values.items() if key != ETCD3]
     return found.is_patroni and repr(str(path)) in repr(rest)
 
@@ -157,7 +157,9 @@ def _owner(request: Request, survey: Survey, found: Configuration | None, key: P
 def _other_program(place: Placement, survey: Survey) -> str:
     for other in survey.others:
         ours = (*place.paths, place.directory / f"{other.installation.kind}.yml")
-        theirs = (*other.found.access.paths, *other.found.texts) if other.found else ()
+        theirs = [*other.found.access.paths, *map(str, other.found.texts)] if other.found else []
+        if other.found:
+            theirs += [path for path in place.paths if _has_other_use(other.found, Path(path))]
         if any(safe_files.is_same(one, path) for one in ours for path in theirs if path):
             return other.installation.title
     return ""

@@ -66,10 +66,11 @@ def apply(
 def _test(request: Request, changes: Changes, found: Configuration | None, staged: Path) -> None:
     """Refuse files that work less well than those in place."""
     place, result = changes.place, changes.result
-    used = [*place.paths, *(place.directory / name for name in changes.files)]
     is_read = result is not None and (
         result is not found
-        or any(safe_files.is_same(one, other) for one in result.access.paths for other in used)
+        or any(
+            safe_files.is_same(one, other) for one in result.access.paths for other in place.paths
+        )
     )
     if not (is_read or Path(place.paths.key).exists()):
         return  # Nothing uses a first set yet, and the way to etcd may not be open.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -33,9 +34,9 @@ class _Node(NamedTuple):
 
 
 def load(text: str, name: object) -> dict[str, Any]:
-    """Return the mapping in the text of the file `name`. Raises Refusal."""
+    """Return the mapping in the text of the file `name`; do not change it. Raises Refusal."""
     try:
-        value = SafeLoader(text).get_single_data()
+        value = _document(text)
     except Exception as error:  # noqa: BLE001 - a wrong date or tag raises one of many
         mark = getattr(error, "problem_mark", None)
         place = f" near line {mark.line + 1}" if mark else ""
@@ -43,6 +44,11 @@ def load(text: str, name: object) -> dict[str, Any]:
     if not isinstance(value, dict):
         raise Refusal(f"{name} has no settings. Fix: correct or delete it")
     return value
+
+
+@functools.cache
+def _document(text: str) -> Any:
+    return SafeLoader(text).get_single_data()
 
 
 def section(document: Any, *path: str) -> dict[str, Any]:

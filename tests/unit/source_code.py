@@ -8,7 +8,7 @@ PACKAGE = Path(__file__).parents[2] / "etcd_component"
 LAYERS = (
     ("advice", "model", "etcd_api", "manual"),
     ("shared",),
-    ("agent", "ssh", "render", "remote_agent"),
+    ("agent", "guest", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
     ("plan",),
     ("status",),

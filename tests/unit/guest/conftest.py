@@ -1,0 +1,24 @@
+"""The server of a test stands in for this machine's /etc, /run, units and processes."""
+
+import pytest
+
+from etcd_component.guest import installations, memory, processes, systemd
+from tests.unit.guest.database_server import Etcd, Server
+
+
+@pytest.fixture
+def etcd(tmp_path):
+    with Etcd(tmp_path) as served:
+        yield served
+
+
+@pytest.fixture
+def server(tmp_path, monkeypatch):
+    made = Server(tmp_path / "etc")
+    monkeypatch.setattr(installations, "ETC", made.etc)
+    monkeypatch.setattr(memory, "DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(systemd, "units", lambda _: made.units)
+    monkeypatch.setattr(systemd, "restart", lambda _: made.start())
+    monkeypatch.setattr(systemd, "journal", lambda *_: "")
+    monkeypatch.setattr(processes, "running", lambda _: made.processes)
+    return made

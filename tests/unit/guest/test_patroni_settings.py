@@ -1,0 +1,250 @@
+"""Patroni gets our keys, and keeps its scope, its DCS and all else."""
+
+from dataclasses import replace
+
+import pytest
+
+from dev.authority import Authority
+from etcd_component.shared.protocol.delivery import LOOK
+from tests.unit.guest.database_server import OWN, Etcd
+
+
+def connected(report):
+    (program,) = report.programs
+    assert (report.error, program.problem, report.outdated) == ("", "", ())
+    assert (program.settings.differs, program.settings.login_works) == ((), True)
+    return program
+
+
+@pytest.mark.parametrize("own", ["", "scope: main\n", "scope: main\nnamespace: /pg/\n"])
+def test_a_new_patroni_with_a_directory_gets_a_link(server, etcd, own):
+    server.write("patroni/patroni.yml", OWN + own)
+    server.install("patroni")
+    program = connected(server.visit(etcd.bundle()))
+    assert (program.name, program.prefix, program.is_running) == ("db-1", "/pg/main/", False)
+    assert str((server.etc / "patroni/zz-etcd.yml").readlink()) == "etcd/patroni.yml"
+
+
+@pytest.mark.parametrize("is_beaten", [False, True])
+def test_an_older_link_is_enough_unless_a_later_file_beats_it(server, etcd, is_beaten):
+    server.write("patroni/patroni.yml", OWN + server.copy(etcd.bundle()) * is_beaten)
+    (server.etc / "patroni/etcd.yml").symlink_to("etcd/patroni.yml")
+    server.install("patroni")
+    connected(server.visit(etcd.bundle()))
+    assert (server.etc / "patroni/zz-etcd.yml").exists() == is_beaten
+
+
+@pytest.mark.parametrize(
+    ("own", "keys", "prefix"),
+    [
+        ("namespace: /a/b\nscope: c\n", "/a/b/", "/a/b/c/"),
+        ("namespace: /a/b\nscope: c\n", "/a/", "/a/b/c/"),
+        ("scope: c\ncitus: {group: 0, database: d}\n", "/service/c/0/", "/service/c/0/"),
+    ],
+)
+def test_the_linked_file_keeps_scope_and_namespace(server, etcd, own, keys, prefix):
+    server.write("patroni/a.yml", f"{OWN}{own}etcd3: {{protocol: https, host: '{etcd.endpoint}'}}")
+    server.install("patroni")
+    for _ in range(2):
+        assert connected(server.visit(etcd.bundle(keys=keys))).prefix == prefix
+
+
+def test_one_file_is_edited_through_its_link_and_kept_private(server, etcd):
+    old, new = etcd.bundle(), etcd.bundle()
+    text = OWN + server.copy(old)
+    real, link = server.write("pg/conf/db-1.yml", text), server.etc / "patroni/patroni.yml"
+    link.symlink_to(real)
+    server.install(link)
+    connected(server.visit(new, config=link))
+    assert link.is_symlink()
+    assert {
+        file.name: (file.read_text(), file.stat().st_mode & 0o777) for file in real.parent.iterdir()
+    } == {
+        "db-1.yml": (text.replace(old.password, new.password), 0o600),
+        "db-1.yml.before-etcd": (text, 0o600),
+    }
+
+
+@pytest.mark.parametrize(
+    "line", ["host: {}", "url: https://{}", "proxy: https://{}", "srv: a.test"]
+)
+def test_other_ways_to_name_endpoints_give_way(server, etcd, line):
+    file = server.one_file(etcd.bundle())
+    file.write_text(
+        file.read_text().replace(f'hosts:\n    - "{etcd.endpoint}"', line.format(etcd.endpoint))
+    )
+    connected(server.visit(etcd.bundle(), config=file))
+    assert line.split(":")[0] not in server.load(file)["etcd3"]
+
+
+@pytest.mark.parametrize("is_proxy", [False, True])
+def test_another_name_of_our_etcd_is_replaced_unless_it_is_a_proxy(server, etcd, is_proxy):
+    file = server.one_file(etcd.bundle())
+    file.write_text(
+        file.read_text().replace("127.0.0.1", "localhost") + f"  use_proxies: {is_proxy}"
+    )
+    (endpoint,) = connected(server.visit(etcd.bundle(), config=file)).settings.endpoints
+    assert ("localhost" in endpoint) == is_proxy
+
+
+def test_a_file_that_is_not_named_stays(server, etcd):
+    file = server.one_file(etcd.bundle())
+    text = file.read_text()
+    (program,) = server.visit(etcd.bundle()).programs
+    assert (file.read_text(), program.settings.differs) == (text, ("password",))
+    assert "set the client's `config`" in program.problem
+
+
+def test_patronis_own_file_in_the_clients_directory_is_not_replaced(server, etcd):
+    file = server.write("patroni/patroni.yml", OWN + server.copy(etcd.bundle(), "patroni"))
+    server.install(file)
+    connected(server.visit(etcd.bundle(), config=file))
+    assert file.read_text().startswith(OWN)
+    assert not file.is_symlink()
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [('"main"', "other"), ('"/pg"', "other"), ("etcd3:", "etcd:"), ("etcd3:", "consul:")],
+)
+def test_another_scope_or_dcs_is_left_alone(server, etcd, old, new):
+    file = server.one_file(etcd.bundle())
+    file.write_text(file.read_text().replace(old, new))
+    before = server.snapshot()
+    assert server.visit(etcd.bundle(), config=file).programs[0].is_foreign
+    assert before.items() <= server.snapshot().items()
+
+
+def test_another_etcd_with_the_same_ca_is_left_alone_up_or_down(server, etcd, tmp_path):
+    with Etcd(tmp_path, etcd.authority) as other:
+        file = server.one_file(other.bundle())
+        before = server.snapshot()
+        assert "uses another etcd" in server.visit(etcd.bundle(), config=file).programs[0].problem
+    assert "nothing shows" in server.visit(etcd.bundle(), config=file).programs[0].problem
+    assert before.items() <= server.snapshot().items()
+
+
+@pytest.mark.parametrize("runs", [False, True])
+def test_our_etcd_is_recognised_after_all_members_were_replaced(server, etcd, tmp_path, runs):
+    with Etcd(tmp_path) as gone:
+        file = server.one_file(replace(etcd.bundle(), endpoints=(gone.endpoint,)))
+    if runs:
+        server.start()
+        assert server.visit(etcd.bundle(), LOOK, config=file).programs[0].is_foreign
+        etcd.keys |= {"/pg/main/members/db-1": "{}", "/pg/main/leader": "db-1"}
+    assert connected(server.visit(etcd.bundle(), config=file)).role == "leader" * runs
+
+
+@pytest.mark.parametrize("fault", ["password", "rights", "key", "ca"])
+def test_what_fails_a_login_is_not_put_in_place(server, etcd, fault):
+    file, new = server.one_file(etcd.bundle()), etcd.bundle()
+    wrong = {"password": "wrong", "key": etcd.bundle().key, "ca": Authority().pem}
+    etcd.grants = fault != "rights"
+    before = server.snapshot()
+    report = server.visit(
+        replace(new, **{fault: wrong[fault]}) if etcd.grants else new, config=file
+    )
+    assert "cannot log in" in report.error
+    assert (server.snapshot(), report.written) == (before, ())
+
+
+def test_a_ca_stays_while_one_member_needs_it(server, etcd, tmp_path):
+    with Etcd(tmp_path, Authority(name="former")) as late:
+        new = replace(etcd.bundle(), endpoints=(etcd.endpoint, late.endpoint))
+        file = server.one_file(replace(new, ca=new.ca + late.authority.pem))
+        report = server.visit(new, config=file)
+    assert f"{late.endpoint} works with the present" in report.error
+    assert late.authority.pem in report.settings.ca
+
+
+def test_a_variable_beats_the_file_and_gets_no_half_login(server, etcd):
+    old = etcd.bundle()
+    file = server.one_file(old, PATRONI_ETCD3_PASSWORD=old.password)
+    (program,) = server.visit(etcd.bundle(), config=file).programs
+    assert program.overrides == ("PATRONI_ETCD3_PASSWORD",)
+    assert program.settings.differs == ("password",)
+    assert "PATRONI_ETCD3_PASSWORD" in server.visit(etcd.bundle("next"), config=file).error
+    assert server.load(file)["etcd3"]["username"] == "pg-main"
+
+
+def test_a_variable_of_the_next_start_counts(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    server.start()
+    server.units[0].environment["PATRONI_ETCD3_PASSWORD"] = "secret-stale"
+    assert server.visit(bundle, LOOK, config=file).programs[0].settings.differs == ("password",)
+
+
+def test_a_whole_configuration_in_a_variable_gets_only_certificates(server, etcd):
+    server.install("", PATRONI_CONFIGURATION=OWN + server.copy(etcd.bundle()))
+    (program,) = server.visit(etcd.bundle()).programs
+    assert (program.overrides, program.settings.differs) == (
+        ("PATRONI_CONFIGURATION",),
+        ("password",),
+    )
+
+
+def test_a_later_file_is_named(server, etcd):
+    later = server.write("patroni/zzz.yaml", OWN + server.copy(etcd.bundle()))
+    server.install("patroni")
+    assert server.visit(etcd.bundle()).programs[0].overrides == (str(later),)
+
+
+def test_a_broken_file_is_not_quoted(server, etcd):
+    file = server.one_file(etcd.bundle())
+    file.write_text("a: 1\npassword: secret-one: [\n")
+    assert "near line 2" in server.visit(etcd.bundle(), config=file).programs[0].problem
+
+
+def test_other_paths_need_a_restart_until_it_has_happened(server, etcd):
+    text = server.copy(etcd.bundle(), "pg").replace("/client.", "/server.")
+    for suffix in ("crt", "key"):
+        (server.etc / f"pg/client.{suffix}").rename(server.etc / f"pg/server.{suffix}")
+    theirs, new = server.snapshot(), etcd.bundle()
+    server.install(file := server.write("patroni/patroni.yml", OWN + text))
+    server.start()
+    for _ in range(2):
+        (program,) = server.visit(new, config=file).programs
+        assert (program.needs_restart, program.settings.differs) == (True, ("certificate",))
+    server.start()
+    program = connected(server.visit(new, config=file))
+    assert (program.needs_restart, program.has_loaded_login) == (False, True)
+    assert theirs.items() <= server.snapshot().items()
+
+
+def test_only_a_new_login_makes_a_reload_due(server, etcd):
+    file = server.one_file(old := etcd.bundle())
+    server.start()
+
+    def after(bundle):
+        program = connected(server.visit(bundle, config=file))
+        return program.has_loaded_login, program.reload_is_due
+
+    assert after(etcd.renewed(old)) == (True, False)
+    file.write_text(file.read_text() + "tags: {}\n")
+    assert after(old) == (False, False)
+    assert after(etcd.bundle()) == (False, True)
+    assert after(old) == (False, True)
+
+
+def test_two_patronis_of_two_clients_keep_apart(server, etcd):
+    for scope in "ab":
+        file = server.write(f"patroni/15-{scope}.yml", f"{OWN}scope: {scope}\n")
+        server.install(file, f"patroni@15-{scope}.service")
+    for scope in "abab":
+        bundle = etcd.bundle(scope, keys=f"/service/{scope}/")
+        report = server.visit(bundle, config=server.etc / f"patroni/15-{scope}.yml")
+        assert connected(report).unit == f"patroni@15-{scope}.service"
+        assert report.directory.endswith({"a": "patroni/etcd", "b": "etcd-client/b"}[scope])
+
+
+def test_two_patronis_of_one_client_are_both_due(server, etcd):
+    for scope in "ab":
+        server.write(f"{scope}/own.yml", f"{OWN}scope: {scope}\n")
+        server.install(scope, f"patroni-{scope}.service")
+    server.visit(etcd.bundle(keys="/pg/"))
+    server.start()
+    programs = server.visit(etcd.bundle(keys="/pg/")).programs
+    assert [(each.prefix, each.reload_is_due) for each in programs] == [
+        ("/pg/a/", True),
+        ("/pg/b/", True),
+    ]
