@@ -111,7 +111,8 @@ def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
     variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_TRIGGER_KEY")
     for unit in units:
         found = _installation(request, unit, None)
-        has_files = found.config is not None and found.config.exists()
+        awaits_ours = found.config == ETC / VIP_MANAGER / f"{VIP_MANAGER}.yml"
+        has_files = awaits_ours or (found.config is not None and found.config.exists())
         # A unit that runs without a process of this program runs something else, or a container.
         if not unit.pid and (has_files or any(map(variable.fullmatch, unit.environment))):
             yield found

@@ -30,7 +30,12 @@ from etcd_component.shared.values.json_object import json_object
 
 USUAL_NAMES = Paths(CA_FILE, CERTIFICATE_FILE, KEY_FILE)
 VARIABLES = "etcdctl.env"
-_USUAL = {PATRONI: "patroni/etcd", VIP_MANAGER: "vip-manager", "kubernetes": "kubernetes/pki/etcd"}
+_BY_HAND = {
+    PATRONI: "patroni/etcd",
+    VIP_MANAGER: "vip-manager",
+    "kubernetes": "kubernetes/pki/etcd",
+}
+"""Where the manual has users copy the files, below /etc."""
 _SEPARATE_CA = "etcd-ca.crt"
 """The name of our CAs beside another tool's `ca.crt`."""
 
@@ -61,7 +66,7 @@ def choose(
     `siblings` are the other clients of this server.
     """
     in_use = _in_use(request, found) if found else None
-    for directory in _candidates(request, in_use):
+    for directory in _candidates(request, found, in_use):
         is_used = in_use is not None and safe_files.is_same(directory, in_use)
         names = _names(directory, found, is_used=is_used)
         place = Placement(directory, names, _owner(request, survey, found, directory / names.key))
@@ -101,18 +106,26 @@ def _in_use(request: Request, found: Configuration) -> Path | None:
     return cert.parent if is_copy or all(map(file_set.is_linked, (cert, key))) else None
 
 
-def _candidates(request: Request, in_use: Path | None) -> Iterator[Path]:
+def _candidates(
+    request: Request, found: Configuration | None, in_use: Path | None
+) -> Iterator[Path]:
     if request.directory:
         yield Path(request.directory)
         return
     if in_use:
         yield in_use
     clients = installations.ETC / "etcd-client"
-    usual = [installations.ETC / _USUAL[request.kind]] if request.kind in _USUAL else []
-    yield from (path for path in (*usual, *sorted(clients.glob("*/"))) if _is_marked(request, path))
-    copied = (clients / name for name in (*request.former_names, request.client))
-    yield from (path for path in copied if (path / CERTIFICATE_FILE).exists())
-    yield from (*usual, clients / request.client, clients / f"{request.cluster}-{request.client}")
+    by_hand = [installations.ETC / _BY_HAND[request.kind]] if request.kind in _BY_HAND else []
+    yield from (
+        path for path in (*by_hand, *sorted(clients.glob("*"))) if _is_marked(request, path)
+    )
+    expected = [found.access.paths.cert, str(found.installation.config)] if found else []
+    for path in (*(clients / name for name in (*request.former_names, request.client)), *by_hand):
+        if (path / CERTIFICATE_FILE).exists() or any(
+            Path(each).parent == path for each in expected
+        ):
+            yield path
+    yield from (clients / request.client, clients / f"{request.cluster}-{request.client}")
 
 
 def _is_marked(request: Request, directory: Path) -> bool:

@@ -119,7 +119,7 @@ def test_a_reload_that_is_reported_has_changed_the_login(pair, project, connect,
 
     with same_primary(pair), ThreadPoolExecutor() as pool:
         list(pool.map(serve, servers))
-        connect(stack).run("user", "delete", "pg-main")
+        connect(stack)("user", "delete", "pg-main")
         for _ in range(2):
             pair.wait_for_contact()
         pair.restart_in_a_pause()

@@ -22,7 +22,9 @@ def test_a_new_patroni_with_a_directory_gets_a_link(server, etcd, own):
     server.install("patroni")
     program = connected(server.visit(etcd.bundle()))
     assert (program.name, program.prefix, program.is_running) == ("db-1", "/pg/main/", False)
-    assert str((server.etc / "patroni/zz-etcd.yml").readlink()) == "etcd/patroni.yml"
+    assert (server.etc / "patroni/zz-etcd.yml").samefile(
+        server.etc / "etcd-client/pg-main/patroni.yml"
+    )
 
 
 @pytest.mark.parametrize("is_beaten", [False, True])
@@ -234,7 +236,7 @@ def test_two_patronis_of_two_clients_keep_apart(server, etcd):
         bundle = etcd.bundle(scope, keys=f"/service/{scope}/")
         report = server.visit(bundle, config=server.etc / f"patroni/15-{scope}.yml")
         assert connected(report).unit == f"patroni@15-{scope}.service"
-        assert report.directory.endswith({"a": "patroni/etcd", "b": "etcd-client/b"}[scope])
+        assert report.directory.endswith(f"etcd-client/{scope}")
 
 
 def test_two_patronis_of_one_client_are_both_due(server, etcd):
