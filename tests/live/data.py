@@ -15,9 +15,9 @@ WIPE = (
 )
 
 
-def back_up(nodes: Lab) -> str:
-    """Take a backup on the first node; return its name."""
-    stored = re.search(r"(\S+) is stored in local", shell(nodes, FIRST, "etcd-node backup"))
+def back_up(nodes: Lab, number: int = FIRST) -> str:
+    """Take a backup on a node; return its name."""
+    stored = re.search(r"(\S+) is stored in local", shell(nodes, number, "etcd-node backup"))
     assert stored
     return stored[1]
 
