@@ -112,7 +112,7 @@ def _backup(record: ClusterRecord) -> model.Backup | None:
 
 def clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
     """Yield the clients that have a user and a certificate, without their `hosts`."""
-    cluster, desired, users = record.name, record.declared, record.access.applied_passwords
+    cluster, desired, users = record.name, record.declared, record.access.working_passwords
     for name, permissions in sorted(desired.get("roles", {}).items()):
         by_certificate = name not in users and name + CERT_SUFFIX in desired["users"]
         has_user = by_certificate or name in users

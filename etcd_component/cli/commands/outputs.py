@@ -16,6 +16,7 @@ from etcd_component.state.clusters import clusters, exports, monitor
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.values import as_secret, replace_secrets, revealed
+from etcd_component.status.collect import passwords
 
 
 def run(stack: str, *, show_secrets: bool) -> None:
@@ -66,9 +67,10 @@ def _of_cluster(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
         return {}
     # The members' bundles differ during a rotation.
     ca = "".join(dict.fromkeys(previous.of(each.name).pki["ca.crt"] for each in cluster.instances))
+    accepted = passwords.accepted(previous)
     clients = {
         client.name: ClientBundle.for_client(
-            client, cluster, client.password or "", ca, *pair
+            client, cluster, accepted.get(client.name, ""), ca, *pair
         ).output
         for client in cluster.settings.clients
         for pair in [pki.certificate(resource_names.client(cluster.name, client.name)).identity]
@@ -82,6 +84,6 @@ def _of_cluster(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
         "client_key": as_secret(key),
         "root_password": as_secret(root),
         "clients": as_secret(clients),
-        "user_passwords": as_secret(previous.access.applied_passwords),
+        "user_passwords": as_secret(accepted),
         "monitoring": as_secret(bundle.output(MonitoredCluster.from_model(cluster, ca, *scraper))),
     }

@@ -138,8 +138,13 @@ def without_successor(
 def is_waived(obstacle: Obstacle, reading: Reading, accepted: Collection[str]) -> bool:
     """Tell whether each scope that may depend on the server is paused or may be demoted."""
     return bool(obstacle.prefixes) and all(
-        is_accepted(each, accepted) or _is_paused(each, reading) for each in obstacle.prefixes
+        may_be_cut_off(each, reading, accepted) for each in obstacle.prefixes
     )
+
+
+def may_be_cut_off(prefix: str, reading: Reading, accepted: Collection[str]) -> bool:
+    """Tell whether a scope is paused or may be demoted."""
+    return is_accepted(prefix, accepted) or _is_paused(prefix, reading)
 
 
 def scopes_of(kind: str, keys: str, reading: Reading) -> list[Scope]:

@@ -26,11 +26,15 @@ from etcd_component.status.output.primaries import compared, protection, uncompa
 
 
 def report(
-    plan: ClusterPlan, steps: Sequence[pulumi.Resource], *credentials: pulumi.Output[str]
+    plan: ClusterPlan,
+    steps: Sequence[pulumi.Resource],
+    delivered: pulumi.Output[Any],
+    *credentials: pulumi.Output[str],
 ) -> None:
     """Compare the scopes with those that the review has read, if any of them had a member.
 
     `credentials` are the CAs, a client's certificate and key, and root's password after `steps`.
+    The comparison waits for `delivered`, because a handover ends logins.
     """
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return
@@ -45,7 +49,7 @@ def report(
             if text := uncompared(plan, before):
                 display.summary(text)
             return
-        updated = _as_updated(plan.cluster, *known[1:])
+        updated = as_updated(plan.cluster, *known[2:])
         joined = 0 if known[0] else time.time()
         # A package for another language does not learn when the deletions end.
         is_package = pulumi.runtime.get_root_resource() is None
@@ -65,7 +69,7 @@ def report(
             sdk.around_deletions(partial(_comparing_afterwards, current))
         current.comparisons.append(compare)
 
-    pulumi.Output.all(ordering.unfinished(steps).apply(len), *credentials).apply(prepare)
+    pulumi.Output.all(ordering.unfinished(steps).apply(len), delivered, *credentials).apply(prepare)
 
 
 def _deletes_later(plan: ClusterPlan) -> bool:
@@ -73,9 +77,10 @@ def _deletes_later(plan: ClusterPlan) -> bool:
     return plan.deletes_instances or takes_access
 
 
-def _as_updated(
+def as_updated(
     cluster: Cluster, ca: str, certificate: str, key: str, password: str
 ) -> DesiredCluster:
+    """Return the way to a cluster after its steps."""
     version = cluster.settings.version
     members = tuple(
         DesiredMember(

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 import pulumi
@@ -14,6 +15,7 @@ from etcd_component.plan.patroni.types import Change
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
+from etcd_component.resources.delivery.after_steps import Deliveries
 from etcd_component.resources.engine import clock, ordering, random_values
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
@@ -93,8 +95,7 @@ class ClusterResources:
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
         self.settled = self._settle()
-        credentials = self.ca_cert, self.client.certificate, self.client.key, context.root.password
-        primaries.report(plan, self.steps, *credentials)
+        self._deliver(declared.passwords)
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
         self.desired = self._users_exist.apply(lambda _: cluster_document(args))
         # A refused destroy still deletes what no protected resource depends on. Not when the
@@ -122,6 +123,16 @@ class ClusterResources:
             opts = opts.merge(wait_before(self.plan, Change.REMOVAL, self.steps))
         return opts.depends_on
 
+    def _deliver(self, declared: Mapping[str, pulumi.Output[str]]) -> None:
+        """Bring the clients their files, and then say what has become of PostgreSQL."""
+        context, bundles = self._context, partial(self._bundles, declared)
+        credentials = self.ca_cert, self.client.certificate, self.client.key, context.root.password
+        self.deliveries = deliveries = Deliveries(
+            context, self.steps, self.servers.resolved, bundles, declared, credentials
+        )
+        self.passwords = {user: deliveries.accepted(user, each) for user, each in declared.items()}
+        primaries.report(self.plan, self.steps, deliveries.done, *credentials)
+
     def _recall_clients(self) -> dict[str, Client]:
         """Return the declared clients by name, with the certificates issued to them so far."""
         certificates = self.plan.pki.certificates.clients
@@ -133,7 +144,7 @@ class ClusterResources:
     def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
         """Register the CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
-        pki = Pki(self.model, self.plan.pki, revoked, self._protected)
+        pki = Pki(self.model, self.plan.pki, self.plan.delivery, revoked, self._protected)
         name = resource_names.record(self.model.name, "owner")
         # This wait precedes all steps, because a new certificate already lacks the former address.
         first = self._protected.merge(wait_before(self.plan, Change.NEW_ENDPOINT))
@@ -263,7 +274,6 @@ class ClusterResources:
         after = self._child.merge(pulumi.ResourceOptions(depends_on=self._lasting(self._done)))
         enabled = access.enable_authentication(steps, ordering.after(self._restore_steps, after))
         declared = access.DeclaredAccess(steps, members[first], enabled, passwords, self._child)
-        self.passwords = declared.passwords
         self._users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
         self._done += [enabled, *declared.done]
         self._done += adoption.authenticated(self._context, enabled, self._child)
@@ -359,11 +369,18 @@ class ClusterResources:
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
         """Return each client's credentials and configuration by name, once it can log in."""
+        return self._bundles(self.passwords).apply(
+            lambda bundles: {name: each.output for name, each in bundles.items()}
+        )
+
+    def _bundles(
+        self, passwords: Mapping[str, pulumi.Output[str]]
+    ) -> pulumi.Output[dict[str, ClientBundle]]:
         declared = self.model.settings.clients
         no_password = self._users_exist.apply(lambda _: "")
         credentials = [
             pulumi.Output.all(
-                self.passwords.get(client.name, no_password),
+                passwords.get(client.name, no_password),
                 self.ca_cert,
                 self.clients[client.name].certificate,
                 self.clients[client.name].key,
@@ -373,7 +390,7 @@ class ClusterResources:
         return pulumi.Output.secret(
             pulumi.Output.all(*credentials).apply(
                 lambda known: {
-                    client.name: ClientBundle.for_client(client, self.model, *values).output
+                    client.name: ClientBundle.for_client(client, self.model, *values)
                     for client, values in zip(declared, known, strict=True)
                 }
             )

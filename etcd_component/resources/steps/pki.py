@@ -18,6 +18,7 @@ from etcd_component.model import (
     resource_names,
     resource_types,
 )
+from etcd_component.plan.delivery.types import DeliveryPlan
 from etcd_component.plan.monitor.types import DeclaredMonitor
 from etcd_component.plan.pki.types import (
     CertificatePlan,
@@ -30,6 +31,7 @@ from etcd_component.render import crl, csr
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.placeholders import derived, masked
 from etcd_component.resources.messages import certificate_expiry, display
+from etcd_component.resources.steps import handover_record
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state import formats
 
@@ -85,6 +87,7 @@ class Pki(pulumi.ComponentResource):
         self,
         cluster: Cluster,
         plan: PkiPlan,
+        delivery: DeliveryPlan,
         revoked: Sequence[pulumi.Output[list[Revoked]]],
         opts: pulumi.ResourceOptions,
     ) -> None:
@@ -126,6 +129,7 @@ class Pki(pulumi.ComponentResource):
                 "format": formats.CURRENT,
                 "bundle": self.bundle,
                 "revocations": record,
+                **handover_record.outputs(delivery, delivery.handovers),
                 **_former_files(plan.former_files),
             }
         )

@@ -1,21 +1,22 @@
 """A cluster's unfinished handovers, from the newer of their two records."""
 
-from typing import Any
-
 from etcd_component.model import resource_types
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.handover import Handover, Handovers
+from etcd_component.state.values import is_secret
 
 
 def read(state: LastUpdate, cluster: str) -> Handovers:
     """Return what the last update left open, or what it began if it was interrupted."""
-    begun = _decoded(state.output(resource_types.PKI, cluster, "handovers") or {})
-    left = _decoded(state.output(resource_types.CLUSTER, cluster, "handovers") or {})
+    begun = _recorded_by(state, resource_types.PKI, cluster)
+    left = _recorded_by(state, resource_types.CLUSTER, cluster)
     return begun if begun.number > left.number else left
 
 
-def _decoded(output: Any) -> Handovers:
+def _recorded_by(state: LastUpdate, kind: str, cluster: str) -> Handovers:
+    output = state.output(kind, cluster, "handovers") or {}
+    passwords = state.output(kind, cluster, "held_passwords") or {}
     unfinished = (
         Handover(
             each["client"],
@@ -23,7 +24,7 @@ def _decoded(output: Any) -> Handovers:
             each["keys"],
             Hold.from_json(each["hold"]),
             tuple(each["successors"]),
-            tuple(each["passwords"]) if isinstance(each["passwords"], list) else (),
+            () if is_secret(passwords) else tuple(passwords.get(each["client"], ())),
         )
         for each in output.get("unfinished", ())
     )

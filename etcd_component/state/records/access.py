@@ -32,6 +32,12 @@ class AccessRecord:
     """By user, those that an update has set in etcd, without root's. A hold defers that."""
     handovers: Handovers = field(default_factory=Handovers)
 
+    @property
+    def working_passwords(self) -> dict[str, str]:
+        """`applied_passwords`, with the last that was seen to work for each held user."""
+        held = {h.client: h.passwords[0] for h in self.handovers.unfinished if h.passwords}
+        return {user: held.get(user, each) for user, each in self.applied_passwords.items()}
+
     def possible_passwords(self, user: str) -> tuple[str, ...]:
         """Return those that etcd may have for a user, beginning with the last seen to work."""
         handover = self.handovers.of(user)

@@ -13,7 +13,7 @@ from pathlib import Path
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
-from etcd_component.etcd_api.errors import ApiError, Unreachable
+from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
 from etcd_component.etcd_api.members import parse_alarms
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.patroni import reader, search
@@ -67,6 +67,18 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         """Fetch etcd's users and roles after a reading that has succeeded. Raises ApiError."""
         assert self._session is not None
         return access.fetch(self._session)
+
+    def accepts(self, user: str, password: str) -> bool:
+        """Tell whether etcd accepts a login. Raises ApiError and ReportedError."""
+        session = self._session or _log_in(self._cluster, self._logins)
+        if isinstance(session, str):
+            raise ReportedError(session)
+        self._session = session
+        try:
+            session.connection.log_in({"name": user, "password": password}, members.SECONDS)
+        except WrongPassword:
+            return False
+        return True
 
     def alarms(self) -> set[str]:
         """Return the kinds of raised alarms after a reading; none if they cannot be read."""

@@ -1,0 +1,214 @@
+"""When a run of Pulumi delivers, and what waits for that.
+
+A delivery is no Command: one that fails would block every deletion, and one that hides its failure
+would never run again. It begins only if all steps have succeeded, so no server gets a certificate,
+a CA or an endpoint that the members lack.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from contextvars import copy_context
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import pulumi
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text, render
+from etcd_component.model import Delivery, summary_mark
+from etcd_component.plan.delivery.types import Handovers
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.resources import sdk
+from etcd_component.resources.delivery import closing_lines
+from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
+from etcd_component.resources.engine import ordering, rerun_triggers, run
+from etcd_component.resources.messages import display, primaries
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.held_access import HeldAccess
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.status.collect import scopes, visit
+
+_OUTPUTS_SECONDS = 30
+"""A change of password waits so long for the Outputs in `hosts`, which may wait for its result."""
+
+_Servers = Mapping[str, Delivery]
+
+
+class Deliveries:
+    """The delivery to the clients of one cluster, which starts by itself."""
+
+    left: pulumi.Output[Handovers]
+    """The handovers that stay open. It waits for the delivery only if the plan has any."""
+    done: pulumi.Output[Any]
+    """Resolves after the delivery, or once that runs beside the deletions."""
+
+    def __init__(
+        self,
+        context: ClusterContext,
+        steps: Sequence[pulumi.Resource],
+        servers: Callable[[], Awaitable[_Servers]],
+        bundles: Callable[[], pulumi.Output[dict[str, ClientBundle]]],
+        passwords: Mapping[str, pulumi.Output[str]],
+        credentials: Sequence[pulumi.Output[str]],
+    ) -> None:
+        """Take the declared bundles and passwords, and the `credentials` of `primaries.report`."""
+        self._context, self._steps, self._servers = context, steps, servers
+        self._plan = plan = context.plan.delivery
+        self._bundles, self._credentials = bundles, credentials
+        self._passwords = {name: passwords[name] for name in plan.hold.users if name in passwords}
+        self._later: list[asyncio.Future[None]] = []
+        self.left = self.done = pulumi.Output.from_input(plan.handovers)
+        if pulumi.runtime.is_dry_run():
+            # A saved plan must hold whether or not the servers answer.
+            if plan.hold:
+                self.left = self.left.apply(lambda _: pulumi.UNKNOWN)
+        elif (plan.clients or plan.hold) and not sdk.is_mocked():
+            left = pulumi.Output.from_input(self._deliver())
+            self.done = left.apply(lambda _: asyncio.gather(*self._later))
+            if plan.hold:
+                self.left = left
+
+    def accepted(self, user: str, declared: pulumi.Output[str]) -> pulumi.Output[str]:
+        """Return the password that etcd accepts for a user after this update."""
+        if user not in self._passwords:
+            return declared
+
+        def choose(known: Sequence[Any]) -> str:
+            handover = known[1].of(user)
+            return str(handover.passwords[0] if handover and handover.passwords else known[0])
+
+        return pulumi.Output.all(declared, self.left).apply(choose)
+
+    async def _deliver(self) -> Handovers:
+        line = run.current().invoked.line
+        if not line.is_update:
+            return self._plan.handovers
+        has_failed = await ordering.unfinished(self._steps).future() or self._has_failed_step()
+        ran = [await rerun_triggers.has_run(step) for step in self._steps]
+        # Pulumi does not see a delivery, and would certify that nothing has changed.
+        must_not_change = line.is_on("expect-no-changes") and not any(ran)
+        prepared = await self._prepare()
+        if prepared and line.is_whole_update and not (has_failed or must_not_change):
+            return await self._carry_out(*prepared)
+        if any(ran) or self._plan.hold:
+            self._warn_undelivered("this update is limited or incomplete")
+        if not prepared:
+            return self._plan.handovers
+        procedure = Procedure(*prepared)
+        await asyncio.to_thread(procedure.find_passwords)
+        return procedure.left
+
+    def _has_failed_step(self) -> bool:
+        """A step that fails in an update may keep its former outputs."""
+        failed = run.current().failed
+        return any(step.pulumi_resource_name in failed for step in self._steps)
+
+    async def _prepare(self) -> tuple[Goal, Site] | None:
+        """Return None if a step has left a value unknown."""
+        context, plan = self._context, self._plan
+        known = await pulumi.Output.all(
+            self._bundles(), self._passwords, context.owner, context.root.logins, *self._credentials
+        ).future()
+        if known is None or None in known:
+            return None
+        bundles, passwords, owner, logins, *credentials = known
+        updated = primaries.as_updated(context.cluster, *credentials)
+        hints = {each.permission.key for each in plan.clients}
+        hints |= {each.keys for each in plan.handovers.unfinished}
+
+        def read_scopes() -> Reading:
+            with scopes.ScopeReader(updated, {}) as reader:
+                return reader.read(hints)
+
+        access = HeldAccess(context.plan, owner, logins)
+        goal = Goal(plan, bundles, passwords, context.cluster.settings.accept_demotion)
+        return goal, Site(access, visit.visit, read_scopes, display.progress)
+
+    async def _carry_out(self, goal: Goal, site: Site) -> Handovers:
+        servers = asyncio.ensure_future(self._servers())
+        declared = self._context.cluster.settings.deliveries
+        may_be_circular = goal.passwords and not all(d.is_complete for d in declared.values())
+        await asyncio.wait([servers], timeout=_OUTPUTS_SECONDS if may_be_circular else None)
+        is_resolved = servers.done()
+        # Until then, the servers of the last update stand for those that use the old password.
+        recorded = {name: replace(d, is_complete=bool(d.servers)) for name, d in declared.items()}
+        procedure = Procedure(
+            _with_servers(goal, servers.result() if is_resolved else recorded), site
+        )
+        running = self._start(procedure)
+        # A package for another language does not learn when the deletions end.
+        is_program = pulumi.runtime.get_root_resource() is not None
+        if self._context.plan.deletes_instances and is_program and not self._plan.hold:
+            sdk.around_deletions(partial(_ending_with, running))
+        else:
+            await asyncio.wrap_future(running)
+        if not is_resolved:
+            self._later.append(asyncio.ensure_future(self._catch_up(procedure, servers)))
+        return procedure.left
+
+    async def _catch_up(self, first: Procedure, servers: Awaitable[_Servers]) -> None:
+        """Give the servers that were not known in time the login that the outputs have."""
+        late = {}
+        for name, delivery in (await servers).items():
+            reports = first.courier.reports_of(name)
+            served = {address for address, each in reports.items() if each.has_answered}
+            missing = (each for each in delivery.servers if each.address not in served)
+            late[name] = replace(delivery, servers=tuple(missing))
+        bundles = {
+            name: replace(each, password=held.passwords[0])
+            for name, each in first.goal.bundles.items()
+            if name in first.goal.passwords and (held := first.left.of(name)) and held.passwords
+        }
+        plan = replace(first.goal.plan, handovers=Handovers())
+        goal = Goal(plan, {**first.goal.bundles, **bundles}, {})
+        second = Procedure(_with_servers(goal, late), first.site)
+        second.courier.reports |= first.courier.reports
+        await asyncio.wrap_future(self._start(second))
+
+    def _start(self, procedure: Procedure) -> Future[None]:
+        def run_and_report() -> None:
+            try:
+                procedure.run()
+                self._report(procedure)
+            except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
+                self._warn_undelivered(f"the delivery has ended with {type(error).__name__}")
+
+        pool = ThreadPoolExecutor(1)
+        running = pool.submit(copy_context().run, run_and_report)
+        pool.shutdown(wait=False)
+        return running
+
+    def _report(self, procedure: Procedure) -> None:
+        if lines := [*closing_lines.achievements(procedure)]:
+            display.summary("\n".join(lines))
+        for text in closing_lines.notes(procedure):
+            display.warn(text, summary_mark.MINOR)
+        for text in closing_lines.warnings(procedure):
+            display.warn(render(text, self._context.cluster.terms))
+
+    def _warn_undelivered(self, reason: str) -> None:
+        warning = Text(
+            "{place}: the servers of its clients may lack their new files, because {reason}."
+            "{held} {fix}.",
+            place=self._context.plan.place,
+            reason=reason,
+            held=" The logins and certificates that they use stay valid." * bool(self._plan.hold),
+            fix=Remedy("Run {up} for the whole stack", up=UP),
+        )
+        display.warn(render(warning, self._context.cluster.terms))
+
+
+def _with_servers(goal: Goal, servers: _Servers) -> Goal:
+    clients = (replace(each, delivery=servers[each.name]) for each in goal.plan.clients)
+    return replace(goal, plan=replace(goal.plan, clients=tuple(clients)))
+
+
+@contextmanager
+def _ending_with(running: Future[None]) -> Iterator[None]:
+    try:
+        yield
+    finally:
+        running.result()

@@ -1,0 +1,241 @@
+"""The order in which an update delivers files, and ends what they succeed.
+
+Nothing records how far it has got. Each step leaves every server with a login that works, and the
+next update asks etcd and the servers what they have.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Protocol
+
+from etcd_component.model import Client
+from etcd_component.plan.delivery import shown
+from etcd_component.plan.delivery.shown import Obstacle, Reason, Successor
+from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.resources.delivery.courier import Courier, Parcel, Visit
+from etcd_component.shared.access.hold import Hold, interim_users
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.ssh.errors import InspectionError
+
+_OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
+"""No delivery removes these obstacles, so a change of password does not begin with one."""
+
+
+class Access(Protocol):
+    """etcd's held logins. Passwords are by user, and each method may raise InspectionError."""
+
+    def outdated(self, passwords: Mapping[str, str]) -> set[str]:
+        """Return the users for which etcd does not accept these passwords."""
+
+    def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
+        """Return the name of an interim user for each user, which has that password."""
+
+    def set_passwords(self, passwords: Mapping[str, str]) -> None:
+        """End the former passwords."""
+
+    def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
+        """Carry out what this part of the hold has deferred."""
+
+
+@dataclass(frozen=True, slots=True)
+class Site:
+    """All that a delivery can see and change."""
+
+    access: Access
+    visit: Visit
+    read_scopes: Callable[[], Reading]
+    announce: Callable[[str], None]
+
+
+@dataclass(frozen=True, slots=True)
+class Goal:
+    """What the stack declares."""
+
+    plan: DeliveryPlan
+    bundles: Mapping[str, ClientBundle] = field(repr=False)
+    """By client."""
+    passwords: Mapping[str, str] = field(repr=False)
+    """Those of the held users that stay."""
+    accept_demotion: Sequence[str] = ()
+
+
+class Procedure:
+    """One delivery to all clients of a cluster. Its attributes say what has come of it."""
+
+    def __init__(self, goal: Goal, site: Site) -> None:
+        """Prepare it, without a connection."""
+        self.goal, self.site = goal, site
+        self.courier = Courier(site.visit, site.read_scopes, goal.accept_demotion)
+        self.finished: list[Handover] = []
+        self.obstacles: dict[str, list[Obstacle]] = {}
+        """Why a handover stays open, by its client."""
+        self.errors: list[str] = []
+        """What the members have failed to do."""
+        self._clients = {each.name: each for each in goal.plan.clients}
+        self._in_etcd: dict[str, str] = {}
+        """The password that each held user is known to have; empty if it is none of ours."""
+
+    def run(self) -> None:
+        """Deliver, and finish each handover whose successor is shown."""
+        self.find_passwords()
+        changing = [each for each in self._clients.values() if self._is_changing(each)]
+        interim = self._admit_interim(self._able_to_change(changing))
+        self.deliver(interim)
+        if moved := self._set_passwords(interim):
+            self.site.announce(f"Delivering the new password of {', '.join(moved)}")
+            self.courier.deliver(self._parcel(self._clients[name]) for name in moved)
+        self._release()
+
+    def find_passwords(self) -> None:
+        """Ask etcd which password each held user has, which an interruption leaves open."""
+        for user, declared in self.goal.passwords.items():
+            handover = self.goal.plan.handovers.of(user)
+            candidates = dict.fromkeys([*(handover.passwords if handover else ()), declared])
+            working = (each for each in candidates if not self.site.access.outdated({user: each}))
+            try:
+                self._in_etcd[user] = next(working, "")
+            except InspectionError as error:
+                self.errors.append(str(error))
+                return
+
+    def deliver(self, interim: Mapping[str, str]) -> None:
+        """Give each client its interim user, or its own with the password that etcd has now."""
+        parcels = [
+            self._parcel(client, interim.get(name, ""))
+            for name, client in self._clients.items()
+            if name in interim or name not in self.goal.passwords or self._in_etcd.get(name)
+        ]
+        if names := [each.client.name for each in parcels if each.proves]:
+            self.site.announce(f"Delivering the files of {', '.join(names)}")
+        self.courier.deliver(parcels)
+
+    @property
+    def left(self) -> Handovers:
+        """The handovers that stay open, each with the password that etcd has, if that is known."""
+        planned = self.goal.plan.handovers
+        unfinished = (
+            replace(each, passwords=(known,)) if (known := self._in_etcd.get(each.client)) else each
+            for each in planned.unfinished
+            if each not in self.finished
+        )
+        return replace(planned, unfinished=tuple(unfinished))
+
+    def lacks_password(self, user: str) -> bool:
+        """Tell whether etcd is not known to have the declared password of a held user."""
+        return self._in_etcd.get(user) != self.goal.passwords.get(user)
+
+    def _is_changing(self, client: Client) -> bool:
+        return client.name in self._in_etcd and self.lacks_password(client.name)
+
+    def _able_to_change(self, clients: Sequence[Client]) -> list[str]:
+        """Return the clients that move to an interim user, or have begun to."""
+        if not clients:
+            return []
+        self.courier.look(map(self._parcel, clients))
+        reading, able = self.site.read_scopes(), []
+        for client in clients:
+            found = self._obstacles(client, reading, Successor.LOGIN)
+            reports = self.courier.reports_of(client.name).values()
+            has_begun = interim_users(each.settings.user for each in reports)
+            lasting = [each for each in found if any(each.reason is r for r in _OUT_OF_REACH)]
+            if lasting and self._in_etcd[client.name] and not has_begun:
+                self.obstacles[client.name] = lasting
+            else:
+                able.append(client.name)
+        return able
+
+    def _admit_interim(self, users: Sequence[str]) -> Mapping[str, str]:
+        try:
+            return self.site.access.admit_interim(self._declared(users)) if users else {}
+        except InspectionError as error:
+            self.errors.append(str(error))
+            return {}
+
+    def _set_passwords(self, interim: Mapping[str, str]) -> list[str]:
+        """Set the passwords of the clients whose servers all use the interim user; return them."""
+        if not interim:
+            return []
+        reading = self.site.read_scopes()
+        for name in interim:
+            self.obstacles[name] = self._obstacles(self._clients[name], reading, Successor.LOGIN)
+        passwords = self._declared(name for name in interim if not self.obstacles[name])
+        if not passwords:
+            return []
+        try:
+            self.site.access.set_passwords(passwords)
+        except InspectionError as error:
+            self._recover(error, passwords)
+        else:
+            self._in_etcd |= passwords
+        return [name for name in passwords if not self.lacks_password(name)]
+
+    def _release(self) -> None:
+        handovers = self.goal.plan.handovers.unfinished
+        ready = [
+            each
+            for each in handovers
+            if not (each.client in self._clients and self.lacks_password(each.client))
+        ]
+        if not ready:
+            return
+        reading = self.site.read_scopes()
+        self.obstacles |= {each.client: self._obstacles_to(each, reading) for each in ready}
+        ending = tuple(each for each in ready if not self.obstacles[each.client])
+        if not ending:
+            return
+        staying = tuple(each for each in handovers if each not in ending)
+        hold = Handovers(ending).hold - Handovers(staying).hold
+        passwords = self._declared(self.goal.passwords.keys() & {*hold.users})
+        try:
+            self.site.access.release(hold, passwords)
+        except InspectionError as error:
+            self._recover(error, [*filter(self.lacks_password, passwords)])
+        else:
+            self.finished += ending
+            self._in_etcd |= passwords
+
+    def _recover(self, error: InspectionError, users: Iterable[str]) -> None:
+        """Note a failed request, which may have set the passwords of these users all the same."""
+        self.errors.append(str(error))
+        for user in users:
+            former = self._in_etcd.pop(user, "")
+            with suppress(InspectionError):
+                is_outdated = self.site.access.outdated(self._declared([user]))
+                self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
+
+    def _obstacles_to(self, handover: Handover, reading: Reading) -> list[Obstacle]:
+        if not (needed := self._needed_by(handover)):
+            return []
+        clients = [self._clients[name] for name in handover.successors]
+        return [
+            *(each for client in clients for each in self._obstacles(client, reading, needed)),
+            *shown.without_successor(handover, clients, reading, self.goal.accept_demotion),
+        ]
+
+    def _obstacles(self, client: Client, reading: Reading, needed: Successor) -> list[Obstacle]:
+        reports, others = self.courier.reports_of(client.name), self.courier.reports.values()
+        accepted = self.goal.accept_demotion
+        return shown.obstacles(client, reports, reading, accepted, needed, others=others)
+
+    def _needed_by(self, *handovers: Handover) -> Successor:
+        hold, needed = Handovers(handovers).hold, Successor(0)
+        if hold.users:
+            needed |= Successor.LOGIN
+        if self.goal.plan.revoked.intersection(hold.serials):
+            needed |= Successor.CERTIFICATE
+        return needed
+
+    def _parcel(self, client: Client, interim: str = "") -> Parcel:
+        bundle = self.goal.bundles[client.name]
+        if interim:
+            bundle = replace(bundle, user=interim)
+        elif password := self._in_etcd.get(client.name):
+            bundle = replace(bundle, password=password)
+        awaiting = self.goal.plan.handovers.to(client.name)
+        former_names = tuple(each.client for each in awaiting if each.client != client.name)
+        return Parcel(client, bundle, former_names, self._needed_by(*awaiting))
+
+    def _declared(self, users: Iterable[str]) -> dict[str, str]:
+        return {user: self.goal.passwords[user] for user in users}

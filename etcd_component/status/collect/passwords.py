@@ -1,0 +1,25 @@
+"""Which password etcd has for each user, which the state cannot tell during a handover."""
+
+from contextlib import suppress
+
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.model.errors import ReportedError
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status.collect import desired, scopes
+
+
+def accepted(record: ClusterRecord) -> dict[str, str]:
+    """Return the passwords by user; the last that were seen to work if etcd cannot be asked.
+
+    It connects only while a change of password is unfinished.
+    """
+    passwords = record.access.working_passwords
+    possible = {user: record.access.possible_passwords(user) for user in passwords}
+    doubtful = {user: each for user, each in possible.items() if len(each) > 1}
+    with suppress(ApiError, ReportedError):
+        if doubtful and (cluster := desired.formed(record)):
+            with scopes.ScopeReader(cluster, {}) as reader:
+                for user, candidates in doubtful.items():
+                    working = (each for each in candidates if reader.accepts(user, each))
+                    passwords[user] = next(working, passwords[user])
+    return passwords

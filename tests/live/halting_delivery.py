@@ -1,0 +1,28 @@
+"""Put before a program, this halts its delivery after the change that $HALT_AFTER names."""
+
+import os
+import threading
+
+import pulumi
+
+from etcd_component.resources.delivery.courier import Courier
+from etcd_component.resources.steps.held_access import HeldAccess
+
+
+def halt_after(kind, method, has_happened=lambda _: True):
+    original = getattr(kind, method)
+
+    def halting(self, *arguments):
+        result = original(self, *arguments)
+        if has_happened(self):
+            pulumi.warn("the delivery has halted")
+            threading.Event().wait()
+        return result
+
+    setattr(kind, method, halting)
+
+
+if (step := os.environ.get("HALT_AFTER")) in {"written", "reloaded"}:
+    halt_after(Courier, "_round", lambda courier: getattr(courier, step))
+elif step:
+    halt_after(HeldAccess, step)

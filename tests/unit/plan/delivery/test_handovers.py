@@ -1,0 +1,159 @@
+"""What an edit retires is held, and recorded until a release. Mocks release nothing."""
+
+import copy
+import json
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.model import Permission, resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.shared.access.hold import Hold
+from etcd_component.state.last_update import parse
+from etcd_component.state.values import replace_secrets
+from etcd_component.status.collect import desired, passwords
+from etcd_component.status.collect.scopes import ScopeReader
+from tests.unit.client_certificates import current, resource, up
+from tests.unit.exported import record_of
+from tests.unit.plans import plan_of
+from tests.unit.recording import cluster
+from tests.unit.simulated_servers import MAIN
+
+OLD, NEW = "the-old-password", "the-new-password"
+TOOL = replace(MAIN, name="tool", password=OLD)
+
+
+def model(**fields):
+    return cluster(1, clients=(replace(TOOL, **fields),))
+
+
+@cache
+def first(**fields):
+    return up(model(**fields))
+
+
+@cache
+def held(**fields):
+    return up(model(**fields), first())
+
+
+def handovers(state, declared):
+    return plan_of(parse(state), declared).delivery.handovers.unfinished
+
+
+def serial(state):
+    return (f"{current(state):x}",)
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {},
+        {"cert_generation": 2},
+        {"delivery": None},
+        {"delivery": None, "password": NEW},
+        {"name": "next", "delivery": None},
+        {"name": "next", "kind": "generic"},
+        {"name": "next", "permission": Permission("readwrite", "prefix", "/pg/other/")},
+    ],
+)
+def test_nothing_is_held_without_a_loss_or_a_successor(edit):
+    assert handovers(first(), model(**edit)) == ()
+
+
+@pytest.mark.parametrize("before", [{}, {"delivery": None}])
+@pytest.mark.parametrize("password", [NEW, None])
+def test_a_password_is_held(before, password):
+    (found,) = handovers(first(**before), model(password=password))
+    assert (found.hold, found.successors, found.passwords) == (Hold(("tool",)), ("tool",), (OLD,))
+
+
+@pytest.mark.parametrize("generation", [1, 2])
+def test_a_generated_password_changes_with_its_generation(generation):
+    declared = model(password=None, password_generation=generation)
+    assert len(handovers(first(password=None), declared)) == generation - 1
+
+
+@pytest.mark.parametrize("before", [{}, {"delivery": None}])
+@pytest.mark.parametrize("prefix", ["/pg/main/", "/pg/", "/pg/main/0/"])
+def test_a_rename_holds_user_role_and_certificate(before, prefix):
+    state, keys = first(**before), Permission("readwrite", "prefix", prefix)
+    (found,) = handovers(state, model(name="next", permission=keys))
+    assert (found.hold, found.successors) == (Hold(("tool",), ("tool",), serial(state)), ("next",))
+
+
+def test_a_certificate_is_held_whether_revoked_by_generation_or_by_serial():
+    by_serial = cluster(1, clients=(replace(TOOL, cert_generation=2),), revoked=serial(first()))
+    for declared in (model(cert_generation=2, revoked=(1,)), by_serial):
+        (found,) = handovers(first(), declared)
+        assert found.hold == Hold(serials=serial(first()))
+
+
+def test_a_change_of_login_holds_the_former_user():
+    fields = {"kind": "generic", "login": "certificate", "password": None}
+    (found,) = handovers(first(kind="generic"), model(**fields))
+    assert found.hold == Hold(("tool",))
+    (found,) = handovers(first(**fields), model(kind="generic"))
+    assert found.hold == Hold(("tool" + CERT_SUFFIX,), (), serial(first(**fields)))
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+@pytest.mark.parametrize(
+    ("declared", "successors"),
+    [
+        (model(password=NEW), ("tool",)),
+        (model(), ("tool",)),
+        (model(name="next"), ("next",)),
+        (model(delivery=None), ()),
+        (cluster(1), ()),
+    ],
+)
+def test_no_edit_drops_a_handover(declared, successors, is_killed):
+    state = copy.deepcopy(held(password=NEW))
+    if is_killed:
+        former = resource(first(), resource_types.CLUSTER, "etcd")
+        resource(state, resource_types.CLUSTER, "etcd").update(former)
+    (found,) = handovers(state, declared)
+    assert (found.hold.users, found.passwords) == (("tool",), (OLD, NEW))
+    assert found.successors == successors
+
+
+def test_a_reverted_rename_holds_both_names():
+    found = handovers(held(name="next"), model())
+    assert {each.hold.users: each.successors for each in found} == {
+        ("next",): ("tool",),
+        ("tool",): ("tool",),
+    }
+
+
+@pytest.mark.parametrize(
+    "edit", [{"password": NEW}, {"name": "next"}, {"cert_generation": 2, "revoked": (1,)}]
+)
+def test_a_finished_handover_does_not_begin_again(edit):
+    state = copy.deepcopy(held(**edit))
+    assert handovers(state, model(**edit))
+    ended = {"handovers": {"number": 1, "unfinished": []}}
+    resource(state, resource_types.CLUSTER, "etcd")["outputs"] |= ended
+    assert handovers(state, model(**edit)) == ()
+
+
+def test_the_old_password_is_recorded_as_a_secret():
+    assert OLD not in json.dumps(replace_secrets(held(password=NEW), lambda _: ""))
+
+
+def test_a_stack_without_hosts_records_nothing():
+    assert "handovers" not in json.dumps(first(delivery=None))
+
+
+@pytest.mark.parametrize(("in_etcd", "shown"), [(OLD, OLD), (NEW, NEW), (None, OLD)])
+def test_the_command_line_gives_the_password_that_etcd_accepts(monkeypatch, in_etcd, shown):
+    def accepts(_, user, password):
+        if in_etcd is None:
+            raise ReportedError("no member answers")
+        return (user, password) == ("tool", in_etcd)
+
+    monkeypatch.setattr(desired, "formed", lambda record: record)
+    monkeypatch.setattr(ScopeReader, "accepts", accepts)
+    assert passwords.accepted(record_of(parse(held(password=NEW)))) == {"tool": shown}

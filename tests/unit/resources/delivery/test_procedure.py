@@ -1,0 +1,192 @@
+"""No step of a delivery leaves a Patroni without a login, neither in memory nor in its files."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Delivery
+from etcd_component.resources.delivery import closing_lines
+from tests.unit.simulated_servers import (
+    HOSTS,
+    MAIN,
+    PASSWORD,
+    PRIMARY,
+    RENAME,
+    REPLICA,
+    REVOCATION,
+    Killed,
+    World,
+)
+
+SWITCH = ["write", "write", f"reload {REPLICA}", f"reload {PRIMARY}"]
+STEPS = ["interim", *SWITCH, "password", *SWITCH, "release"]
+RENAMED = {"client": replace(MAIN, name="next"), "password": "new", "certificate": "b1"}
+RESUMED = replace(PASSWORD, passwords=("old", "new"))
+EDITS = {
+    "password": (PASSWORD, {"password": "new"}),
+    "rename": (RENAME, RENAMED),
+    "revocation": (REVOCATION, {"certificate": "a2"}),
+}
+each_edit = pytest.mark.parametrize(("handover", "edit"), EDITS.values(), ids=EDITS)
+each_step = pytest.mark.parametrize("step", range(1, len(STEPS) + 1))
+
+
+def warned(done):
+    return "\n".join(closing_lines.warnings(done))
+
+
+def killed(step, handover, **edit):
+    world = World(kill_after=step)
+    with pytest.raises(Killed):
+        world.update(handover, **edit)
+    world.kill_after = None
+    return world
+
+
+def assert_finished(world, done, user, password):
+    assert (world.gaps, done.left.unfinished, warned(done)) == ([], (), "")
+    assert world.logins == world.users.items() == {(user, password)}
+
+
+def test_an_update_without_a_change_logs_in_once_and_says_nothing():
+    world = World()
+    done = world.update()
+    assert (sorted(world.visits), world.changes) == ([PRIMARY, REPLICA], [])
+    assert ([*closing_lines.achievements(done)], warned(done)) == ([], "")
+
+
+def test_a_password_changes_by_way_of_an_interim_user():
+    world = World()
+    done = world.update(PASSWORD, password="new")
+    assert world.changes == STEPS
+    assert_finished(world, done, "main", "new")
+    (line,) = closing_lines.achievements(done)
+    assert line.endswith(f"and {REPLICA}; reloaded Patroni there; retired the old password.")
+
+
+def test_a_revocation_follows_the_files_without_a_reload():
+    world = World()
+    world.update(REVOCATION, certificate="a2")
+    assert (world.changes, world.gaps) == (["write", "write", "release"], [])
+
+
+@each_step
+@pytest.mark.parametrize("password", ["new", "old", "third"])
+def test_after_a_kill_the_edit_is_repeated_reverted_or_raised(step, password):
+    world = killed(step, PASSWORD, password="new")
+    assert_finished(world, world.update(RESUMED, password=password), "main", password)
+
+
+@each_step
+def test_after_a_kill_the_client_is_renamed(step):
+    world = killed(step, PASSWORD, password="new")
+    assert_finished(world, world.update(RENAME, **RENAMED), "next", "new")
+
+
+@each_step
+@pytest.mark.parametrize("down", [PRIMARY, REPLICA])
+def test_after_a_kill_a_server_is_down(step, down):
+    world = killed(step, PASSWORD, password="new")
+    world.machines[down].is_down = True
+    (left,) = world.update(RESUMED, password="new").left.unfinished
+    assert left.passwords == (world.users["main"],)
+    world.machines[down].is_down = False
+    assert_finished(world, world.update(left, password="new"), "main", "new")
+
+
+@each_step
+def test_without_hosts_a_killed_handover_ends_only_in_a_pause(step):
+    world = killed(step, PASSWORD, password="new")
+    world.visits.clear()
+    orphan, client = replace(RESUMED, successors=()), replace(MAIN, delivery=None)
+    assert "scope main may still use" in warned(world.update(orphan, client=client, password="new"))
+    assert world.gaps == []
+    world.is_paused = True
+    assert "before its resume" in warned(world.update(orphan, client=client, password="new"))
+    assert (world.users, world.visits) == ({"main": "new"}, [])
+
+
+@pytest.mark.parametrize("step", range(1, 6))
+def test_a_killed_rename_is_finished(step):
+    world = killed(step, RENAME, **RENAMED)
+    assert_finished(world, world.update(RENAME, **RENAMED), "next", "new")
+    assert world.revoked == {"a1"}
+
+
+@each_edit
+@pytest.mark.parametrize("fault", ["is_down", "is_full"])
+def test_a_server_that_is_behind_keeps_what_it_has(handover, edit, fault):
+    world = World()
+    setattr(world.machines[REPLICA], fault, True)
+    done = world.update(handover, **edit)
+    assert (world.gaps, done.left.unfinished) == ([], (handover,))
+    (warning,) = closing_lines.warnings(done)
+    assert "valid for now" in warning
+    assert REPLICA in warning
+
+
+@each_edit
+def test_a_live_member_that_hosts_lacks_keeps_what_it_has(handover, edit):
+    world = World()
+    client = replace(edit.get("client", MAIN), delivery=Delivery(HOSTS.servers[:1]))
+    assert REPLICA in warned(world.update(handover, **edit | {"client": client}))
+    assert world.gaps == []
+
+
+def test_a_server_that_is_down_is_tried_once_and_no_login_changes():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    world.update(PASSWORD, password="new")
+    assert (world.changes, world.visits.count(REPLICA)) == ([], 1)
+
+
+def test_an_overwritten_server_gets_the_old_password_while_that_is_held():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    world.machines[PRIMARY].stored = ("main", "of a playbook")
+    world.update(PASSWORD, password="new")
+    assert world.logins == {("main", "old")}
+
+
+@each_edit
+@pytest.mark.parametrize("accepted", [(), ("main",)], ids=["paused", "accepted"])
+def test_a_paused_or_accepted_scope_waits_for_no_server(handover, edit, accepted):
+    world = World()
+    world.machines[REPLICA].is_down, world.is_paused = True, not accepted
+    done = world.update(handover, accepted=accepted, **edit)
+    assert done.finished == [handover]
+    assert world.machines[PRIMARY].loaded in world.users.items()
+    assert f"is locked out.\n  {REPLICA} does not answer" in warned(done)
+
+
+@pytest.mark.parametrize("accepted", [(), ("main",)])
+def test_a_failed_reload_spares_the_primary_unless_its_login_ends_anyway(accepted):
+    world = World()
+    world.machines[REPLICA].ignores_reload = True
+    done = world.update(PASSWORD, password="new", accepted=accepted)
+    assert (f"reload {PRIMARY}" in world.changes) is bool(accepted)
+    assert (f"the primary on {PRIMARY} was not reloaded" in warned(done)) is not bool(accepted)
+    assert world.machines[PRIMARY].loaded in world.users.items()
+
+
+def test_a_reverted_revocation_waits_for_no_server():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    assert world.update(REVOCATION).finished == [REVOCATION]
+
+
+@pytest.mark.parametrize("failing", ["outdated", "interim", "release"])
+def test_a_member_that_fails_keeps_the_handover_open(failing):
+    world = World()
+    world.failing = {failing}
+    done = world.update(PASSWORD, password="new")
+    assert "etcd-1: no answer" in warned(done)
+    assert done.left.of("main").passwords == (world.users["main"],)
+    world.failing = set()
+    assert_finished(world, world.update(*done.left.unfinished, password="new"), "main", "new")
+
+
+def test_a_password_that_was_set_without_an_answer_is_delivered():
+    world = World()
+    world.failing = {"password"}
+    assert_finished(world, world.update(PASSWORD, password="new"), "main", "new")
