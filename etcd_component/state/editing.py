@@ -91,8 +91,6 @@ def forget_former_files(deployment: Mapping[str, Any], cluster: str, client: str
             continue
         outputs = resource.get("outputs") or {}
         if outputs.get(formats.FORMER_FILES, {}).pop(client, None):
-            if not outputs[formats.FORMER_FILES]:
-                del outputs[formats.FORMER_FILES]
             return True
     return False
 

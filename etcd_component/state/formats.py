@@ -12,7 +12,7 @@ from etcd_component.state import results
 CURRENT: Final = "0.3"
 """The output `format` of components. It has the name of the first release that wrote it."""
 FORMER_FILES: Final = "former_files"
-"""The output of Pki that has the `FormerFiles` by client. It is absent without any."""
+"""The output of Pki that has the `FormerFiles` by client. A saved plan needs it even empty."""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
 _KNOWN: Final = (_UNMARKED, CURRENT)

@@ -130,7 +130,7 @@ class Pki(pulumi.ComponentResource):
                 "bundle": self.bundle,
                 "revocations": record,
                 **handover_record.outputs(delivery, delivery.handovers),
-                **_former_files(plan.former_files),
+                formats.FORMER_FILES: _former_files(plan.former_files),
             }
         )
 
@@ -281,12 +281,11 @@ _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above
 _ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
 
 
-def _former_files(plan: FormerFilesPlan) -> dict[str, object]:
+def _former_files(plan: FormerFilesPlan) -> object:
     """Return the output. A saved plan leaves it open, as `client-replaced` may run before it."""
     if plan.changes and pulumi.runtime.is_dry_run():
-        return {formats.FORMER_FILES: pulumi.UNKNOWN}
-    records = {name: asdict(files) for name, files in plan.by_client.items()}
-    return {formats.FORMER_FILES: records} if records else {}
+        return pulumi.UNKNOWN
+    return {name: asdict(files) for name, files in plan.by_client.items()}
 
 
 def _hours(validity: Validity, kind: str, name: str) -> int:

@@ -60,7 +60,7 @@ def notes(state, now=None):
 
 
 def test_an_update_without_an_edit_records_nothing():
-    assert "former_files" not in outputs(after((1, 2), (1, 2)))
+    assert outputs(after((1, 2), (1, 2)))["former_files"] == {}
     assert not notes(after((1, 2)))
     assert outputs(after((1, 2), (2, 3), (2, 3))) == outputs(after((1, 2), (2, 3)))
 
