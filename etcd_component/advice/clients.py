@@ -65,6 +65,8 @@ class Step(NamedTuple):
     what: str
     pauses: bool = False
     """It advises a pause, which is needless during one, and fails while etcd takes no writes."""
+    is_by_hand: bool = False
+    """A client with `hosts` does not need it."""
 
     def __str__(self) -> str:
         return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
@@ -83,20 +85,28 @@ class Need(NamedTuple):
     """Whether the files that are written for a client differ afterwards."""
 
 
+def _by_hand(who: str, what: str, *, pauses: bool = False) -> Step:
+    return Step(who, what, pauses, is_by_hand=True)
+
+
 _PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
 _RESUME = (
     f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}"
 )
-_RESTART_VIP_MANAGER = Step(VIP_MANAGER, "restart it with its new files")
-_RESTART_API_SERVERS = Step(KUBERNETES, "restart one API server after another with the new files")
+_RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, "restart it with its new files")
+_RESTART_API_SERVERS = _by_hand(
+    KUBERNETES, "restart one API server after another with the new files"
+)
 """An API server reads its own certificate for each connection, but the CAs only when it starts."""
 _RECONFIGURE_API_SERVERS = Step(
     KUBERNETES,
     "it never learns of new members, so give each API server the new list of endpoints, and"
     " restart one after another",
 )
-_CHECK_FILES = Step(PATRONI, "check its files on each database server, or it demotes its primary")
-_SECOND_CLIENT = Step(
+_CHECK_FILES = _by_hand(
+    PATRONI, "check its files on each database server, or it demotes its primary"
+)
+_SECOND_CLIENT = _by_hand(
     PATRONI,
     "move it to a second client or pause it; without its login it demotes its primary, also in"
     " failsafe mode",
@@ -106,12 +116,12 @@ _SECOND_CLIENT = Step(
 
 def _distribute(what: str) -> tuple[Step, ...]:
     """Patroni reads certificates for each connection, vip-manager only when it starts."""
-    return Step(ALL, f"give them {what}"), _RESTART_VIP_MANAGER
+    return _by_hand(ALL, f"give them {what}"), _RESTART_VIP_MANAGER
 
 
 NEW_CLIENT = Need(
     "a client is declared",
-    afterwards=(Step(ALL, "give them their files"), Step(PATRONI, f"use {FIXED_PATRONI}")),
+    afterwards=(_by_hand(ALL, "give them their files"), Step(PATRONI, f"use {FIXED_PATRONI}")),
     changes_files=True,
 )
 STRICTER_LOGINS = Need(
@@ -142,7 +152,7 @@ AUTHENTICATION = Need(
     before=(
         Step(PATRONI, f"update it to {FIXED_PATRONI}"),
         Step(PATRONI, _PAUSE, pauses=True),
-        Step(ALL, "give them a user and its password, or they are cut off"),
+        _by_hand(ALL, "give them a user and its password, or they are cut off"),
     ),
     afterwards=(Step(PATRONI, f"restart it on each database server, {_RESUME}"),),
     interrupts=True,
@@ -150,8 +160,8 @@ AUTHENTICATION = Need(
 SOME_ENDPOINTS = Need(
     "the endpoints change, and at least one of them stays",
     afterwards=(
-        Step(ALL, "give them the new endpoints before the last of the former ones goes"),
-        Step(
+        _by_hand(ALL, "give them the new endpoints before the last of the former ones goes"),
+        _by_hand(
             PATRONI,
             "it learns of new members only within 10 x `ttl`, at least five minutes, and from one"
             " that it knows; its next start and `patronictl` need the new files",
@@ -165,12 +175,12 @@ ALL_ENDPOINTS = Need(
     Text("no endpoint stays, because all voters get another {etcd_port}, move or are replaced"),
     before=(Step(PATRONI, f"{_PAUSE}, or it may demote its primary", pauses=True),),
     afterwards=(
-        Step(ALL, "give them the new endpoints, without which they cannot reach etcd"),
+        _by_hand(ALL, "give them the new endpoints, without which they cannot reach etcd"),
         Step(
             PATRONI,
             f"restart it on each database server, the primary first, {_RESUME}",
         ),
-        Step(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
+        _by_hand(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
         _RECONFIGURE_API_SERVERS,
     ),
     interrupts=True,
@@ -216,7 +226,7 @@ NEW_CA = Need(
 NEW_SIGNER = Need(
     "another CA signs the certificates",
     before=(
-        Step(ALL, "give them a `ca.crt` with that CA, or they reject the members"),
+        _by_hand(ALL, "give them a `ca.crt` with that CA, or they reject the members"),
         _CHECK_FILES,
     ),
     afterwards=_distribute("certificates of that CA before the former one is removed"),
@@ -226,7 +236,7 @@ NEW_SIGNER = Need(
 REMOVED_CA = Need(
     "a CA is no longer trusted",
     before=(
-        Step(ALL, "give them certificates of a CA that stays, or the members reject them"),
+        _by_hand(ALL, "give them certificates of a CA that stays, or the members reject them"),
         _CHECK_FILES,
     ),
     interrupts=True,
@@ -264,7 +274,7 @@ NARROWER_TLS = Need(
 REVOCATION = Need(
     "certificates are revoked",
     before=(
-        Step(ALL, "give a new certificate to those that are to keep their access"),
+        _by_hand(ALL, "give a new certificate to those that are to keep their access"),
         _CHECK_FILES,
     ),
     interrupts=True,
@@ -272,7 +282,7 @@ REVOCATION = Need(
 LOCKOUT = Need(
     "certificates in use are replaced and revoked in one edit",
     before=(
-        Step(
+        _by_hand(
             PATRONI, "pause it or revoke in a later update, or it demotes its primary", pauses=True
         ),
     ),
@@ -284,8 +294,8 @@ PASSWORD = Need(
     "passwords of users change",
     before=(_SECOND_CLIENT,),
     afterwards=(
-        Step(ALL, "give them the new password at once, because their logins fail until then"),
-        Step(PATRONI, f"once `{TRY_LOGIN}` prints its table, run `systemctl reload patroni`"),
+        _by_hand(ALL, "give them the new password at once, because their logins fail until then"),
+        _by_hand(PATRONI, f"once `{TRY_LOGIN}` prints its table, run `systemctl reload patroni`"),
         _RESTART_VIP_MANAGER,
     ),
     interrupts=True,
@@ -318,7 +328,7 @@ LOST_PERMISSIONS = Need(
 REMOVED_USER = Need(
     "users are removed",
     before=(
-        Step(ALL, "give another login to any program that still uses these users"),
+        _by_hand(ALL, "give another login to any program that still uses these users"),
         _SECOND_CLIENT,
     ),
     interrupts=True,
@@ -326,7 +336,9 @@ REMOVED_USER = Need(
 ENDED_CERTIFICATES = Need(
     "the former certificates of clients are revoked for good",
     before=(
-        Step(ALL, "give another certificate to any other program that connects with one of them"),
+        _by_hand(
+            ALL, "give another certificate to any other program that connects with one of them"
+        ),
     ),
     interrupts=True,
 )

@@ -21,6 +21,8 @@ EACH_GROUP = "in each scope and Citus group"
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
 """It fails for a wrong password, and for a key that only root can read. A reload shows neither."""
+ASK_STATUS = "`etcd-cluster status` must find no problem on the servers of Patroni's client"
+"""For a client with `hosts`, this replaces all commands that read or try its files."""
 LOG = (
     "`journalctl -u patroni -n 50`, and any patroni.log in its `log.dir`, such as /pg/log/patroni"
     " or /var/log/patroni"

@@ -2,7 +2,14 @@
 
 from dataclasses import replace
 
-from etcd_component.observe import clocks, installed_instances, known_members, patroni, restore_file
+from etcd_component.observe import (
+    client_servers,
+    clocks,
+    installed_instances,
+    known_members,
+    patroni,
+    restore_file,
+)
 from etcd_component.plan.types import StackPlan
 
 
@@ -16,5 +23,5 @@ def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
             seen, occupants=installed_instances.observed(plan), patroni=patroni.observed(plan)
         )
         seen = replace(seen, endpoints=known_members.for_preview(plan, seen.patroni))
-        seen = replace(seen, clocks=clocks.observed(plan))
+        seen = replace(seen, clocks=clocks.observed(plan), servers=client_servers.observed(plan))
     return replace(plan, observed=seen)

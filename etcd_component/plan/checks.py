@@ -12,6 +12,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import cert_logins, former_files, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
+from etcd_component.plan.delivery import early_edits
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
@@ -110,6 +111,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         cert_logins.ca_of_other_calls,
         demotions.certain,
         demotions.by_deletion,
+        early_edits.refusals,
     ],
     Stage.MACHINES: [readiness.unusable],
     Stage.ABSENT: [unreachable.no_voter_to_spare],
@@ -138,6 +140,7 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         zones.weak_layout,
         demotions.unjudged,
         demotions.possible,
+        early_edits.warnings,
         known_members.announced,
         former_files.about_to_fail,
     ],

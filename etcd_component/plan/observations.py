@@ -8,6 +8,7 @@ from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.protocol.delivery import Report
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.failures import Failure
 from etcd_component.ssh.probe import Answer
@@ -129,6 +130,8 @@ class Observations:
     """The key is the cluster that restores the file."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
     """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
+    servers: Mapping[str, Mapping[str, Mapping[str, Report]]] = field(default_factory=dict)
+    """What the clients with `hosts` have on their servers, by cluster, client and address."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
     clocks: Mapping[str, int] = field(default_factory=dict)

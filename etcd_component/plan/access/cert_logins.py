@@ -13,6 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
+from etcd_component.plan.access.client_commands import recipients
 from etcd_component.plan.access.types import CertLoginsPlan
 from etcd_component.plan.pki import ca_renewal
 from etcd_component.plan.pki.types import TrustPlan
@@ -99,11 +100,10 @@ def _next_step(plan: ClusterPlan) -> str:
         return Text("you can set {etcd_cert_logins:true}")
     if not new:
         return Text("add a new CA to {etcd_ca_trusted}")
+    files = f"give {whom} their files, and " if (whom := recipients(plan)) else ""
     if settings.signer in ordinary:
-        return Text("give all clients their files, and set {etcd_ca_signing:{ca}}", ca=new[0])
-    return Text(
-        "give all clients their files, and remove {ca} from {etcd_ca_trusted}", ca=ordinary[0]
-    )
+        return Text("{files}set {etcd_ca_signing:{ca}}", files=files, ca=new[0])
+    return Text("{files}remove {ca} from {etcd_ca_trusted}", files=files, ca=ordinary[0])
 
 
 def _installed(plan: ClusterPlan) -> set[str]:

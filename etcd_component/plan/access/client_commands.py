@@ -8,11 +8,16 @@ from typing import Self
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.database_servers import DIRECTORY, INSTALL
 from etcd_component.model.words import some_of
+from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.scope import Scope
 
 _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
 """The manual has these directories for the files."""
+_REDELIVER = (
+    "undo this edit, run `pulumi up` until it names no server, restart Patroni in a pause if it was"
+    " started with other endpoints, and repeat the edit"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,24 +64,37 @@ class ClientCommands:
             each.name
             for each in plan.cluster.settings.clients
             if each.kind == PATRONI
+            and not each.delivery
             and any(s.prefix.startswith(each.permission.key) for s in scopes)
         ]
         own = "replace the files that `cacert`, `cert` and `key` name on each database server"
-        words = f"for Patroni, {self.install(clients) if clients else own}"
-        if subject := vip_manager(plan, scopes):
+        by_hand = self.install(clients) if clients else own
+        steps = (_REDELIVER if coverage.delivering(plan, s.prefix) else by_hand for s in scopes)
+        words = f"for Patroni, {'; also '.join(dict.fromkeys(steps))}"
+        if subject := vip_manager(plan, scopes, only_by_hand=True):
             words += f". {subject} needs its current files too, and a restart"
         return words
 
 
-def vip_manager(plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
+def vip_manager(plan: ClusterPlan, scopes: Sequence[Scope], *, only_by_hand: bool = False) -> str:
     """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
     settings = plan.cluster.settings
-    keys = (each.permission.key for each in settings.clients if each.kind == VIP_MANAGER)
-    if any(key.startswith(scope.prefix) for key in keys for scope in scopes):
-        return VIP_MANAGER
+    prefixes = tuple(each.prefix for each in scopes)
+    managers = (each for each in settings.clients if each.kind == VIP_MANAGER)
+    if own := [each for each in managers if each.permission.key.startswith(prefixes)]:
+        return "" if only_by_hand and all(each.delivery for each in own) else VIP_MANAGER
     return f"Any {VIP_MANAGER}" if settings.pigsty_paths or plan.adoption else ""
 
 
 def clients_of_kind(plan: ClusterPlan, kind: str) -> list[str]:
     """Return the names of the declared clients of a kind."""
     return [each.name for each in plan.cluster.settings.clients if each.kind == kind]
+
+
+def recipients(plan: ClusterPlan) -> str:
+    """Return whom the reader has to give new files; empty if the update serves all clients."""
+    settings, delivered = plan.cluster.settings, plan.delivery.clients
+    if not delivered:
+        return "all clients"
+    has_others = settings.users or settings.pigsty_paths or plan.adoption
+    return "the clients without `hosts`" if has_others or delivered != settings.clients else ""

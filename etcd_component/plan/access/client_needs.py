@@ -7,6 +7,7 @@ from etcd_component.etcd_api.auth import declared_name
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model import backup, defrag
 from etcd_component.plan.access.types import ClientNeed
+from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, Mode
 
 _KINDS = frozenset({table.PATRONI, table.GENERIC})
@@ -24,17 +25,23 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
     has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
     unknown = _KINDS | {table.VIP_MANAGER} if may_have_vip_manager(plan) else _KINDS
     found = [*_needs(plan), *_of_cert_logins(plan)]
-    if plan.access.restricts_roles or any(need in table.TAKE_ACCESS_AWAY for need, _ in found):
+    takes_access = any(need in table.TAKE_ACCESS_AWAY for need, _ in found)
+    if takes_access or plan.access.restricts_roles or plan.pki.revocations.added:
         found.append((table.LOST_ACCESS, ()))
     for need, logins in found:
         if not (need.interrupts or need in _EVEN_WITHOUT_CLIENTS or declared or has_others):
             continue
         users = tuple(map(declared_name, logins))
         clients = tuple(name for name in users or declared if name in declared)
+        served = {name: coverage.successors(plan, name) for name in users or declared}
+        others = {name for name, successors in served.items() if not successors}
         # Without any declared client, Patroni may well log in as root.
-        knows_all = clients == users if users else bool(declared) and not has_others
-        kinds = frozenset(declared[name] for name in clients)
-        yield ClientNeed(need, users, clients, kinds if knows_all else kinds | unknown)
+        knows_all = others <= {*clients} if users else bool(declared) and not has_others
+        by_hand = frozenset(declared[name] for name in clients if name in others)
+        by_hand |= frozenset() if knows_all else unknown
+        delivered = tuple(dict.fromkeys(client for each in served.values() for client in each))
+        kinds = by_hand | {each.kind for each in delivered}
+        yield ClientNeed(need, users, clients, kinds, delivered, by_hand)
 
 
 def may_have_vip_manager(plan: ClusterPlan) -> bool:
@@ -124,7 +131,8 @@ def _of_revocations(plan: ClusterPlan) -> Iterator[_Found]:
         yield table.LOCKOUT, with_same_login
     if revocations.ending:
         yield table.ENDED_CERTIFICATES, revocations.ending
-    if any(label.partition(":")[0] not in revocations.locked_out for label in revocations.added):
+    labels = (each for each in revocations.added if coverage.unprotected_serials(plan, each))
+    if any(label.partition(":")[0] not in revocations.locked_out for label in labels):
         yield table.REVOCATION, ()
 
 

@@ -86,3 +86,7 @@ class ClientNeed:
     """These of them are declared as clients."""
     kinds: frozenset[str]
     """The programs behind those users may be of these kinds."""
+    delivered: tuple[Client, ...]
+    """These clients have `hosts`, and are among those users or take their place."""
+    by_hand: frozenset[str]
+    """The programs behind the other users may be of these kinds."""

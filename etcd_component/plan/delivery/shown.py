@@ -9,6 +9,7 @@ from enum import Enum, Flag, auto
 
 from etcd_component.advice.clients import KUBERNETES, PATRONI, VIP_MANAGER
 from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -223,7 +224,7 @@ def _of_program(
             fix += f". For a variable or a flag, also {_restart(client, program)}"
         return Reason.OVERRIDDEN, f"{who} {lacks}, because other settings override it", fix
     if lacks and (problem := program.problem or error):
-        return Reason.UNDELIVERABLE, f"{who} {lacks}: {problem}", ""
+        return Reason.UNDELIVERABLE, f"{who} {lacks}: " + problem, ""
     if has_other_paths:
         text = f"{who} was started with other paths of its certificates"
         return Reason.NEEDS_RESTART, text, _restart(client, program)
@@ -331,7 +332,7 @@ def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) ->
     fix = "add its server there"
     if address := next((each for each in member.hosts if each in reports), ""):
         problems = [each.problem for each in reports[address].programs if each.problem]
-        text += ", but its Patroni was not found there" + "".join(f" ({p})" for p in problems)
+        text += join(": ", [", but its Patroni was not found there", *problems])
         fix = f"check `unit` and `config` of {client.name}, or wait {scope.ttl} s if it has stopped"
     elif all(each.has_answered for each in reports.values()):
         text += f" that the `hosts` of {client.name} lack"

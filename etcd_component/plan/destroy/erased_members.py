@@ -105,7 +105,7 @@ def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
         declare=declare if shares_stack else "",
         restore=Edit("etcd_restore", {"from": _FILE, "number": 1}),
         up=UP,
-        clients=_by_hand("give all clients their new files"),
+        clients=_by_hand("give the clients without `hosts` their new files"),
         page=_PAGE,
     )
 

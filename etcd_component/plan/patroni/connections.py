@@ -17,11 +17,13 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.values.parsing import value_in
 
 
-def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
-    """Yield the risks, which are the same for all scopes."""
+def risks(
+    plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool = False
+) -> Iterator[Risk]:
+    """Yield the risks of any scope. If its files are delivered, `early_edits` judges the CAs."""
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
-    yield from _of_endpoints(plan, commands, replaces_installed=table.ALL_ENDPOINTS in needs)
-    if table.NEW_SIGNER in needs:
+    yield from _of_endpoints(plan, commands, is_delivered=is_delivered)
+    if table.NEW_SIGNER in needs and not is_delivered:
         check = must_show(database_servers.show_trusted(), _ca_name(plan, settings.signer))
         yield Possible(
             "it does not trust the CA that signs from now on",
@@ -29,7 +31,7 @@ def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
             renews_files=True,
             afterwards="" if plan.trust_change.tries_new_files else None,
         )
-    if table.REMOVED_CA in needs:
+    if table.REMOVED_CA in needs and not is_delivered:
         staying = " or ".join(_ca_name(plan, each) for each in settings.authorities)
         yield Possible(
             "it still has a certificate of the CA that is removed",
@@ -46,26 +48,33 @@ def risks(plan: ClusterPlan, commands: ClientCommands) -> Iterator[Risk]:
     if table.REMOVED_NAMES in needs or _closes_listeners(plan):
         yield Possible(
             "it connects by a name or address that the members no longer serve",
-            _check_hosts(plan),
+            _check_hosts(plan, is_delivered=is_delivered),
             needs_writes=True,
         )
 
 
 def _of_endpoints(
-    plan: ClusterPlan, commands: ClientCommands, *, replaces_installed: bool
+    plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool
 ) -> Iterator[Risk]:
     """Compare with the last finished update too. A half-done one has installed its endpoints."""
     previous, cluster = plan.previous, plan.cluster
+    replaces_installed = any(each.need is table.ALL_ENDPOINTS for each in plan.client_needs)
     keeps_published = not {*previous.endpoints}.isdisjoint(cluster.endpoints)
     reverts = keeps_published or any(
         each.repeats_rollout and not each.restarts for each in plan.staying
     )
     replaces_published = previous.under_way and previous.endpoints and not keeps_published
-    clients = clients_of_kind(plan, table.PATRONI)
+    delivered = cluster.settings.deliveries
+    clients = [each for each in clients_of_kind(plan, table.PATRONI) if each not in delivered]
     by_hand = f"set `hosts` to {','.join(cluster.endpoints)} on each database server"
     install = commands.install(clients) if clients else by_hand
+    if is_delivered:
+        install = "see that it has delivered the files to each database server"
     if replaces_installed and reverts:
-        yield Possible("it has only the endpoints of the half-done update", _check_hosts(plan))
+        yield Possible(
+            "it has only the endpoints of the half-done update",
+            _check_hosts(plan, is_delivered=is_delivered),
+        )
     elif replaces_installed or replaces_published:
         wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}
         # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
@@ -76,7 +85,13 @@ def _of_endpoints(
         )
 
 
-def _check_hosts(plan: ClusterPlan) -> str:
+def _check_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
+    if is_delivered:
+        return (
+            "It takes the endpoints from its files only when it starts. If it was started with none"
+            f" that stays, such as {plan.cluster.endpoints[0]}, pause it first, and restart it"
+            " after the update"
+        )
     staying = f"only hosts that stay, such as {plan.cluster.endpoints[0]}"
     return (
         f"{must_show(database_servers.SHOW_HOSTS, staying)}. Otherwise, or if they have changed"

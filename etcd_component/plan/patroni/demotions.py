@@ -1,23 +1,23 @@
 """These checks refuse an edit that is certain to demote a primary, and warn of one that may."""
 
-import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import Text, join, parameter
-from etcd_component.model.words import join_words, some_of
+from etcd_component.advice.text import Text, join
+from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.delivery import coverage, early_edits
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import connections, logins, settings
-from etcd_component.plan.patroni.instructions import Instructions
+from etcd_component.plan.patroni.instructions import Instructions, accepting, without_edit
 from etcd_component.plan.patroni.risk import Certain, Possible, Risk
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
-from etcd_component.shared.operations.operations import CURES, Operation
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Reading, Scope
 from etcd_component.state.records.cluster import ClusterRecord
@@ -85,7 +85,7 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
             advice = Text(
                 "first stop Patroni, or pause and move it as `etcd-cluster help move-patroni` says."
                 " To accept the demotion, declare the cluster with {accept} for one more update",
-                accept=_accepting(exposed, accepted),
+                accept=accepting((each.name for each in exposed), accepted),
             )
             text = f"{_demotes(exposed)}, because the cluster is deleted"
             yield Problem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
@@ -116,7 +116,11 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
                     plan, text, join(_NEXT_LINE, Instructions(stack, plan).check(risk, ()))
                 )
         reading = seen.reading
-        may_demote = any(each.need in MAY_DEMOTE for each in plan.client_needs)
+        may_demote = any(
+            each.need in MAY_DEMOTE
+            and (each.by_hand or not all(s.is_by_hand for s in each.need.before))
+            for each in plan.client_needs
+        )
         if reading.error or reading.is_stale:
             if may_demote and (_is_declared(plan) or reading.scopes or reading.skipped):
                 text = f"this edit was not checked against Patroni's keys: {reading.doubt}"
@@ -145,11 +149,15 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     seen, commands = stack.observed.patroni.get(plan.cluster.name), ClientCommands.of(stack, plan)
     found: dict[Risk, list[Scope]] = defaultdict(list)
     if seen and seen.live and not _is_rescue(plan):
-        common = [*connections.risks(plan, commands)]
-        users = logins.Logins(plan, seen, commands) if logins.may_change(plan) else None
+        common = {
+            each: [*connections.risks(plan, commands, is_delivered=each)] for each in (False, True)
+        }
+        shown = early_edits.Evidence(stack, plan).with_own_login()
+        users = logins.Logins(plan, seen, commands, shown) if logins.may_change(plan) else None
         for scope in seen.live:
             of_users = users.risks(scope) if users else ()
-            for risk in (*settings.risks(plan, scope), *of_users, *common):
+            of_connections = common[bool(coverage.delivering(plan, scope.prefix))]
+            for risk in (*settings.risks(plan, scope), *of_users, *of_connections):
                 found[risk].append(scope)
     return found
 
@@ -169,9 +177,8 @@ def _refusal(
     lines = steps.ways_around(risk, scopes)
     if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
         lines.append(f"The pause has not reached {some_of(late, _MOST_NAMES)} yet")
-    if cures := [each.operation.noun for each in plan.operations if each.operation in CURES]:
-        lines.append(f"Without this edit, the {join_words(cures)} can go ahead at once")
-    accept = _accepting(scopes, plan.cluster.settings.accept_demotion)
+    lines += without_edit(plan)
+    accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
     lines.append("To accept the demotion, set " + accept)
     text = f"{_demotes(scopes)}, because " + risk.cause
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
@@ -210,10 +217,3 @@ def _demotes(scopes: Sequence[Scope]) -> str:
 def _named(scopes: Sequence[Scope]) -> str:
     names = some_of((each.name for each in scopes), _MOST_NAMES)
     return f"{'scopes' if scopes[1:] else 'scope'} {names}"
-
-
-def _accepting(scopes: Sequence[Scope], accepted: Sequence[str]) -> str:
-    names = (*accepted, *(each.name for each in scopes))
-    # Without quotes, YAML would not read a name such as `no` or `1.0` as text.
-    quoted = tuple(json.dumps(name, ensure_ascii=False) for name in names)
-    return parameter("etcd_accept_demotion", quoted)

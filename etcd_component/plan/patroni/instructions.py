@@ -1,13 +1,16 @@
 """The steps against a risk, fitted to what the cluster and its scopes allow now."""
 
-from collections.abc import Sequence
+import json
+from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.database_servers import PREPARE
+from etcd_component.advice.text import parameter
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.operations.operations import CURES
 from etcd_component.shared.patroni.scope import Reading, Scope, client_prefix
 
 
@@ -25,8 +28,10 @@ class Instructions:
         if risk.needs_writes and self._seen.write_obstacle and not is_paused:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
         check = risk.check
-        if risk.renews_files and (subject := vip_manager(self._plan, scopes)):
+        if risk.renews_files and (subject := vip_manager(self._plan, scopes, only_by_hand=True)):
             check += f". {subject} needs its current files too, and a restart"
+        if risk.is_local:
+            return [check]
         return [check, self._where(scopes if risk.needs_writes else ())]
 
     def left(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
@@ -87,3 +92,16 @@ class Instructions:
                 f" for each, with {flags}"
             )
         return words
+
+
+def without_edit(plan: ClusterPlan) -> Iterator[str]:
+    """Point out a cure that only the refused edit holds up."""
+    if cures := [each.operation.noun for each in plan.operations if each.operation in CURES]:
+        yield f"Without this edit, the {join_words(cures)} can go ahead at once"
+
+
+def accepting(scopes: Iterable[str], accepted: Sequence[str]) -> str:
+    """Return the setting that accepts the demotion in these scopes too."""
+    # Without quotes, YAML would not read a name such as `no` or `1.0` as text.
+    quoted = (json.dumps(name, ensure_ascii=False) for name in dict.fromkeys((*accepted, *scopes)))
+    return parameter("etcd_accept_demotion", tuple(quoted))

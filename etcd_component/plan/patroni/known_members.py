@@ -26,8 +26,8 @@ _WHILE_WAITING = (
     " the next update waits for the rest"
 )
 _IF_CUT_OFF = (
-    "Run `etcd-cluster status` afterwards. If Patroni is cut off, give it its new files and restart"
-    " it, on the primary first"
+    "Run `etcd-cluster status` afterwards. If Patroni is cut off, restart it once it has its new"
+    " files, on the primary first"
 )
 
 

@@ -2,6 +2,7 @@
 
 The keys do not show which user Patroni is. So every user of etcd that can write a scope counts,
 declared or not. A user that the update creates does not, because Patroni cannot have it yet.
+What a handover holds is not lost, because it ends only when the servers do without it.
 """
 
 import itertools
@@ -17,6 +18,7 @@ from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.model import ROOT, User, backup, defrag
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
+from etcd_component.plan.delivery import coverage
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import (
     COPY_FIRST,
@@ -26,9 +28,9 @@ from etcd_component.plan.patroni.risk import (
     Risk,
     must_show,
 )
-from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import access_digest, passwords_digest
+from etcd_component.shared.access.hold import lasting_user
 from etcd_component.shared.access.permissions import Permission, covers
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, client_prefix
@@ -107,10 +109,15 @@ def _with_pending_password(plan: ClusterPlan) -> set[str]:
 class Logins:
     """This class compares the users that etcd has with those that it has after the update."""
 
-    def __init__(self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands) -> None:
-        """`seen` must have the users and roles."""
+    def __init__(
+        self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands, shown: Collection[str]
+    ) -> None:
+        """`seen` must have the users and roles.
+
+        The scopes with the `shown` prefixes log in as their clients with `hosts`.
+        """
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
-        self._commands = commands
+        self._commands, self._shown = commands, shown
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
         self._pending, self._has_begun = _with_pending_password(plan), finishes_edit(plan)
         self._before = _rights(seen.users, seen.roles)
@@ -119,23 +126,24 @@ class Logins:
     def risks(self, scope: Scope) -> Iterator[Risk]:
         """Yield what the update does to the logins and certificates that a scope may use."""
         plan = self._plan
-        writers = self._writers(scope)
+        writers, is_shown = self._writers(scope), scope.prefix in self._shown
+        delivering = [each.name for each in coverage.delivering(plan, scope.prefix)]
+        if is_shown:
+            writers = [name for name in writers if name in delivering]
         lost = {name: loss for name in writers if (loss := self._loss(name, scope))}
         staying = [name for name in writers if name not in lost]
         if not self._settings.requires_login:
-            yield from self._of_revocations(())
+            yield from self._of_revocations(scope, ())
         elif plan.access.turns_on_auth or (plan.adopting and not plan.adopting.auth):
             yield self._of_authentication(scope, staying)
-            yield from self._of_revocations(())
-        elif lost and not staying:
+            yield from self._of_revocations(scope, ())
+        elif lost and (not staying or self._was_given_only(scope, lost, staying)):
             yield self._of_last_logins(scope, lost)
         else:
             if lost:
                 condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
-                yield Possible(
-                    condition + self._other_prefixes(scope, lost),
-                    _check_login(staying),
-                    afterwards="",
+                yield self._unless_it_uses(
+                    staying, scope, condition + self._other_prefixes(scope, lost)
                 )
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
@@ -146,9 +154,26 @@ class Logins:
                     " $PATRONICTL_CONFIG_FILE",
                     afterwards="",
                 )
-            if plan.access.root.changes:
+            if plan.access.root.changes and not is_shown:
                 yield self._of_root(scope, staying)
-            yield from self._of_revocations(writers)
+            yield from self._of_revocations(scope, writers)
+
+    def _was_given_only(
+        self, scope: Scope, lost: Collection[str], staying: Collection[str]
+    ) -> bool:
+        """Tell whether the updates have delivered a lost login to a scope, and none that stays."""
+        given = set()
+        hosts = {host for each in scope.servers for host in each.hosts}
+        for name, delivery in self._plan.previous.deliveries.items():
+            if any(each.address in hosts for each in delivery.servers):
+                given.add(name)
+        return not given.isdisjoint(lost) and given.isdisjoint(staying)
+
+    def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
+        if coverage.delivering(self._plan, scope.prefix):
+            check = f"After an update without this edit, {database_servers.ASK_STATUS}"
+            return Possible(condition, check, is_local=True, afterwards="")
+        return Possible(condition, _check_login(users), afterwards="")
 
     def _writers(self, scope: Scope) -> list[str]:
         """Return the users that a scope may be running with.
@@ -179,21 +204,37 @@ class Logins:
         if self._settings.unmanaged_access != "remove":
             users = {k: v for k, v in self._seen.users.items() if k not in former.get("users", ())}
             roles = {k: v for k, v in self._seen.roles.items() if k not in former.get("roles", ())}
+        hold = self._plan.delivery.hold
+        users |= {k: v for k, v in self._seen.users.items() if k in hold.users}
+        roles |= {k: v for k, v in self._seen.roles.items() if k in hold.roles}
         for role in cluster.all_roles:
             roles[role.name] = [Permission.of(each.access, *each.span) for each in role.permissions]
         return _rights(users | {user.name: user.roles for user in cluster.all_users}, roles)
 
     def _loss(self, user: str, scope: Scope) -> _Loss | None:
-        if user not in self._after:
+        is_held = user in self._plan.delivery.hold.users
+        if user not in self._after or (is_held and self._is_abandoned(user, scope)):
             return _Loss.USER
         if not self._suffices(user, scope):
             return _Loss.RIGHTS
-        if user in self._new_passwords:
+        if user in self._new_passwords and not is_held:
             return _Loss.PASSWORD
+        if user in self._settings.deliveries:
+            return None  # `early_edits` judges its certificates.
         return (
             _Loss.CERTIFICATE
             if self._plan.previous.pki.issued(user).current in self._revoked
             else None
+        )
+
+    def _is_abandoned(self, user: str, scope: Scope) -> bool:
+        """Tell whether this edit removes a client, and none of its successors can run the scope."""
+        plan = self._plan
+        if any(each.name == user for each in plan.cluster.all_users):
+            return False
+        heirs = (each.name for each in coverage.successors(plan, user))
+        return user in plan.previous.declared.get("users", ()) and not any(
+            name in self._after and self._suffices(name, scope) for name in heirs
         )
 
     @cached_property
@@ -214,11 +255,7 @@ class Logins:
     @cached_property
     def _revoked(self) -> dict[str, str]:
         """Return the serial numbers that the update revokes, each with its client if known."""
-        pki, revocations = self._plan.previous.pki, self._plan.pki.revocations
-        holders = {serial: name for name, each in pki.clients.items() for serial in each.serials}
-        serials = [serial for name in revocations.ending for serial in revocations.ended[name]]
-        serials += (serial for entry in revocations.added for serial in serials_of(pki, entry))
-        return {serial: holders.get(serial, "") for serial in serials}
+        return coverage.revoked_at_once(self._plan)
 
     def _of_last_logins(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
         pki = self._plan.previous.pki
@@ -234,16 +271,36 @@ class Logins:
             way = (
                 "leave the revocation out, raise the client's cert_generation, and run `pulumi up`."
                 f" Then {self._commands.install([*lost])}. Revoke the former certificate in the"
-                " next update"
+                " next update. With `hosts` on the client, one update does all that"
             )
         elif not _edits_users(self._plan):
             way = (
                 "this update takes back what was granted by hand, so declare that too. A user that"
                 " is not declared yet needs its present password"
             )
+        elif not self._plan.previous.deliveries.keys().isdisjoint(lost):
+            way = (
+                f"keep a client of kind patroni with `hosts` and the prefix {self._prefix(scope)}."
+                " To move the scope to another, add that one and delete the former in one edit. To"
+                " go on without `hosts`, first delete only that field"
+            )
+        elif hint := self._easy_way(scope, lost):
+            way = f"{hint}. Or, {way}"
         if prefixes := self._other_prefixes(scope, lost):
             way = f"correct that if it is a typo. Otherwise, {way}"
         return Certain(_causes(lost) + prefixes, self._repair(scope), way, has_begun)
+
+    def _easy_way(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
+        """Recommend `hosts` if the same edit would then pass."""
+        former = self._plan.previous.declared.get("clients", {})
+        clients = (c for c in self._settings.clients if c.kind == PATRONI and not c.delivery)
+        able = [each.name for each in clients if self._suffices(each.name, scope)]
+        if not able or _Loss.RIGHTS in lost.values() or {*map(former.get, lost)} != {PATRONI}:
+            return ""
+        return (
+            f"list its servers in the `hosts` of client {able[0]}, and the update changes the login"
+            " without a gap (see `etcd-cluster help patroni`)"
+        )
 
     def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
         """Set the scope's prefix beside those that may be meant for it, so that a typo shows."""
@@ -263,13 +320,19 @@ class Logins:
         cause = Text("{etcd_auth} turns authentication on")
         if staying:
             pause = "Keep the pause" if scope.is_paused else "First run `patronictl pause --wait`"
+            before = (
+                f" {_check_user(staying)}. Run `systemctl reload patroni` there, and then this"
+                " update."
+            )
+            restart = _activate("restart")
+            if coverage.delivering(self._plan, scope.prefix):
+                before, restart = "", _after_delivery("restart")
             return Possible(
                 "it has no login, because " + cause,
-                f"{pause}, because some releases crash even with a login. {_check_user(staying)}."
-                " Run `systemctl reload patroni` there, and then this update. After the update,"
-                f" {_activate('restart')}. {RESUME}",
+                f"{pause}, because some releases crash even with a login.{before} After the update,"
+                f" {restart}. {RESUME}",
                 needs_writes=True,
-                afterwards=f"{_activate('restart')}. {RESUME}",
+                afterwards=f"{restart}. {RESUME}",
             )
         repair = self._repair(scope, "restart")
         return Certain(cause + " before it has a user", repair, has_begun=self._has_begun)
@@ -277,15 +340,16 @@ class Logins:
     def _of_root(self, scope: Scope, others: Collection[str]) -> Risk:
         if others:
             condition = "it logs in as root, whose password changes"
-            return Possible(condition, _check_login(others), afterwards="")
+            return self._unless_it_uses(others, scope, condition)
+        repair = f"give each Patroni the new password; {_activate('reload')}"
         return Certain(
             "root's password changes, and no other user can write the scope",
-            f"give each Patroni the new password; {_activate('reload')}",
+            _after_delivery("reload") if coverage.delivering(self._plan, scope.prefix) else repair,
             self._other_client(scope, "a client", "Then repeat the edit"),
             self._has_begun or self._plan.previous.access.is_root_changing,
         )
 
-    def _of_revocations(self, writers: Collection[str]) -> Iterator[Possible]:
+    def _of_revocations(self, scope: Scope, writers: Collection[str]) -> Iterator[Possible]:
         """Warn of revoked certificates. A login that is no client may have borrowed any of them."""
         clients = self._plan.previous.pki.clients
         may_borrow = not writers or not {*writers} <= clients.keys()
@@ -295,7 +359,7 @@ class Logins:
             for serial, holder in self._revoked.items()
             if may_borrow or not holder or holder in writers
         ]
-        if serials:
+        if serials and not coverage.delivering(self._plan, scope.prefix):
             other = f"a serial other than {_any_of(serials)}"
             yield Possible(
                 "it still has a certificate that is revoked",
@@ -305,10 +369,17 @@ class Logins:
             )
 
     def _other_client(self, scope: Scope, client: str, last_step: str) -> str:
+        if delivering := coverage.delivering(self._plan, scope.prefix):
+            name = delivering[0].name
+            if name not in self._before:
+                return f"to avoid that, first add client {name} in an update of its own"
         return f"to avoid that, undo this edit, {self._declare(scope, client)}. {last_step}"
 
     def _repair(self, scope: Scope, action: str = "reload") -> str:
-        able = {name for name in self._after if self._suffices(name, scope)}
+        retired = {*self._plan.delivery.hold.users} - {u.name for u in self._plan.cluster.all_users}
+        able = {name for name in self._after.keys() - retired if self._suffices(name, scope)}
+        if able & self._settings.deliveries.keys():
+            return _after_delivery(action)
         if clients := sorted(able & {each.name for each in self._settings.clients}):
             return self._hand_over(clients[0], action)
         if able:
@@ -316,7 +387,13 @@ class Logins:
         return self._declare(scope, "a client", action)
 
     def _declare(self, scope: Scope, client: str, action: str = "reload") -> str:
-        name = self._free_name(scope)
+        name, plan = self._free_name(scope), self._plan
+        writers = self._writers(scope)
+        if any(each in writers for each in (*plan.previous.deliveries, *self._settings.deliveries)):
+            return (
+                f"declare {client} {name} of kind patroni with `hosts` and the prefix"
+                f" {self._prefix(scope)}, and run `pulumi up`"
+            )
         return (
             f"declare {client} {name} of kind patroni with the prefix {self._prefix(scope)}, and"
             f" run `pulumi up`. Next, {self._hand_over(name, action)}"
@@ -344,7 +421,10 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
         name: [permission for role in own for permission in roles.get(role, ())]
         for name, own in sorted(users.items())
         # Patroni uses etcd's gateway, which takes no login by certificate.
-        if name not in {ROOT, backup.USER, defrag.USER} and not name.endswith(CERT_SUFFIX)
+        if name not in {ROOT, backup.USER, defrag.USER}
+        and not name.endswith(CERT_SUFFIX)
+        # An interim user shares the fate of the one that it stands in for.
+        and name == lasting_user(name)
     }
 
 
@@ -366,12 +446,17 @@ def _activate(action: str) -> str:
     )
 
 
+def _after_delivery(action: str) -> str:
+    restart = "; then run `systemctl restart patroni` there" if action == "restart" else ""
+    return database_servers.ASK_STATUS + restart
+
+
 def _check_user(users: Iterable[str]) -> str:
     return f"{must_show(database_servers.show('username'), _any_of(users))}. {COPY_FIRST}"
 
 
 def _check_login(users: Iterable[str]) -> str:
-    return f"{_check_user(users)}. In any case, but {_activate('reload')}"
+    return f"{_check_user(users)}. Even correct files may not be loaded yet: {_activate('reload')}"
 
 
 def _causes(lost: Mapping[str, _Loss]) -> str:

@@ -49,6 +49,8 @@ class Possible:
     """Its steps pause Patroni or change its times, which etcd has to store."""
     renews_files: bool = False
     """Its steps replace certificates, which a vip-manager needs too."""
+    is_local: bool = False
+    """Its check needs no shell on a database server."""
     afterwards: str | None = None
     """The steps that are left once the update has seen Patroni renew its key; empty if none are.
     It is None if the risk outlasts that, because it may show only at a later restart or fault."""

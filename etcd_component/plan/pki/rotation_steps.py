@@ -6,11 +6,11 @@ from typing import Final
 from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import EXTERNAL, Authority, Cluster
+from etcd_component.plan.access.client_commands import recipients
 from etcd_component.plan.pki import cas_in_use
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
-_FILES: Final = by_hand(Action.OTHER, "give all clients their files")
 _EXCHANGE: Final = Remedy(
     "an external CA is not exchanged for another in place: restore the old {ca_cert}, {rotate}. A"
     " renewal needs no rotation if it keeps key, subject and subjectKeyIdentifier",
@@ -40,14 +40,17 @@ def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
 
 def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterator[Remedy]:
     previous, settings, needed = plan.previous, plan.cluster.settings, _needed(plan, signer)
+    whom = recipients(plan)
+    files = [by_hand(Action.OTHER, f"give {whom} their files")] if whom else []
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
         # The lines were deleted after a rotation. Another CA 1 would gain nothing.
         yield _update(needed, signer) + ". CA 1 no longer exists, so keep these settings"
         return
     if settings.keeps_certificates and previous.has_issued_certificates:
-        yield _update(_listed(previous, needed), max(needed, key=_number))
-        yield _FILES + ". Members cannot return to a CA without its key, so keep these settings"
+        *first, last = _update(_listed(previous, needed), max(needed, key=_number)), *files
+        yield from first
+        yield last + ". Members cannot return to a CA without its key, so keep these settings"
         return
     if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
         # That setting changes only in an update that adds no CA.
@@ -55,8 +58,8 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
     missing = (each for each in needed if each not in settings.authorities)
     listed = _listed(previous, (*missing, *settings.authorities))
     if not (may_sign and listed in _trusted_lists(previous)):
-        yield from (_update(listed, signer), _FILES)
-    yield from (_update(listed, settings.signer), _FILES)
+        yield from (_update(listed, signer), *files)
+    yield from (_update(listed, settings.signer), *files)
     if {*listed} != {*settings.authorities}:
         yield _last_update(plan.cluster)
 

@@ -3,9 +3,11 @@
 It compares with what each member has, so the answer holds for a half-done update too.
 """
 
+from collections.abc import Sequence
 from ipaddress import ip_address
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.plan.delivery import coverage
 from etcd_component.plan.pki import ca_rotation, tls_options
 from etcd_component.plan.pki.types import TrustChange
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mode
@@ -24,9 +26,7 @@ def planned(plan: ClusterPlan) -> TrustChange:
     serving = [each for each in voters if not (each.rejoins or each.is_moving)]
     restarting = [each for each in serving if each.restarts]
     reverts = any(each.repeats_rollout and not each.restarts for each in voters)
-    # A half-done update has installed its configuration, so the former options are unknown.
-    may_narrow = tls_options.are_set(plan.cluster) and any(each.repeats_rollout for each in voters)
-    narrows = plan.pki.trust.removed or plan.settings.narrows_tls or may_narrow
+    narrows = plan.pki.trust.removed or _may_narrow_options(plan, voters)
     return TrustChange(
         voters=tuple(each.name for each in serving),
         at_install=tuple(each.name for each in serving if _gets_stricter_files(plan, each)),
@@ -34,12 +34,25 @@ def planned(plan: ClusterPlan) -> TrustChange:
     )
 
 
+def depends_only_on_files(plan: ClusterPlan) -> bool:
+    """Tell whether a client outlasts the change if it has the right certificate and CAs."""
+    voters = [each for each in plan.staying if each.name in plan.trust_change.voters]
+    return not (_may_narrow_options(plan, voters) or any(_loses_names(plan, v) for v in voters))
+
+
+def _may_narrow_options(plan: ClusterPlan, voters: Sequence[MemberPlan]) -> bool:
+    # A half-done update has installed its configuration, so the former options are unknown.
+    is_unknown = tls_options.are_set(plan.cluster) and any(each.repeats_rollout for each in voters)
+    return plan.settings.narrows_tls or is_unknown
+
+
 def _revoked_of_patroni(plan: ClusterPlan) -> set[str]:
     """Return the revocations that may concern Patroni. No other is worth disturbing it for."""
     kinds = plan.previous.declared.get("clients", {})
     has_own_client = PATRONI in kinds.values()
     others = {name for name, kind in kinds.items() if has_own_client and kind != PATRONI}
-    return {each for each in plan.pki.revocations.labels if each.partition(":")[0] not in others}
+    labels = (each for each in plan.pki.revocations.labels if each.partition(":")[0] not in others)
+    return {each for each in labels if coverage.unprotected_serials(plan, each)}
 
 
 def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
@@ -48,12 +61,26 @@ def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
     if applied.revoked is not None and _revoked_of_patroni(plan) - {*applied.revoked}:
         return True
     signer = ca_rotation.signer_label(plan.cluster)
-    installed = certificates.first(applied.pki.get("server.crt") or applied.kept_certificate)
+    installed = installed_certificate(plan, member)
     if not (signer and installed):
         return False
     ca = certificates.first(plan.pki.trust.pems[plan.cluster.settings.signer])
     if ca and not ca.may_have_signed(installed):
         # The former signer stays on record until all members have changed.
         return signer not in plan.previous.pki.signing
+    return _loses_names(plan, member)
+
+
+def installed_certificate(plan: ClusterPlan, member: MemberPlan) -> certificates.Certificate | None:
+    """Return the certificate that a member has before the update."""
+    applied = plan.previous.of(member.name)
+    return certificates.first(applied.pki.get("server.crt") or applied.kept_certificate)
+
+
+def _loses_names(plan: ClusterPlan, member: MemberPlan) -> bool:
+    if plan.cluster.settings.keeps_certificates or not (
+        installed := installed_certificate(plan, member)
+    ):
+        return False
     addresses = (str(ip_address(each)) for each in member.instance.ip_addresses)
     return bool({*installed.names} - {*map(str.lower, member.instance.dns_names), *addresses})

@@ -8,7 +8,9 @@ from etcd_component.advice.database_servers import PREPARE
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
+from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.pki.trust_change import depends_only_on_files
 from etcd_component.plan.types import ClusterPlan
 
 
@@ -43,14 +45,19 @@ def notices(
         before = need.before if is_preview or (may_demote and not is_judged) else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
-        earlier = [*_lines("Before the update", _feasible(before, plan, seen), kinds)]
-        later = [*_lines("After the update", need.afterwards, kinds)]
+        before = _feasible(_own(before, each, kinds), plan, seen)
+        after = _own(need.afterwards, each, kinds)
+        earlier = [*_lines("Before the update", before)]
+        later = [*_lines("After the update", [*after, *_restarts(plan, each)])]
         if not (earlier or later):
             continue
         hints: list[str] = []
-        if need.changes_files and each.clients:
-            hints += _file_commands(plan, each.clients, commands or ClientCommands())
-        if need in table.USE_PATRONICTL and table.PATRONI in kinds:
+        delivered = [client.name for client in each.delivered]
+        if delivered and any(step.is_by_hand for step in (*before, *after)):
+            hints.append(f"  The update itself delivers the files of {join_words(delivered)}.")
+        if need.changes_files and (copied := {*each.clients} - {*delivered}):
+            hints += _file_commands(plan, copied, commands or ClientCommands())
+        if need in table.USE_PATRONICTL and any(s.who == table.PATRONI for s in (*before, *after)):
             hints.append(f"  {PREPARE}.")
         if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
             count = plan.cluster.settings.snapshot_count + 1
@@ -65,16 +72,22 @@ def notices(
         yield Notice(need, join("\n", [head, *earlier, *later, *hints]), afterwards)
 
 
-def connection_resets(plan: ClusterPlan, seen: PatroniView | None) -> str:
+def connection_resets(
+    plan: ClusterPlan, seen: PatroniView | None, proven: Collection[str] = ()
+) -> str:
     """Announce the check during a change of TLS; empty if it cannot disturb a database server."""
     change = plan.trust_change
     is_watched = change.voters[1:] and (change.at_install or change.at_restart)
-    if not is_watched or (seen and not (seen.live or seen.reading.doubt)):
+    is_settled = seen and not seen.reading.doubt and all(s.prefix in proven for s in seen.live)
+    if not is_watched or is_settled:
         return ""
+    spared = ""
+    if proven or (plan.delivery.clients and not seen and depends_only_on_files(plan)):
+        spared = " It spares each scope whose `hosts` all have the right files."
     return (
         f"Cluster {plan.cluster.name}: to test whether Patroni accepts this change of TLS, the"
         " update resets the TCP connections from its database servers to etcd, also those of other"
-        " programs there. They reconnect, and log a few failed requests."
+        f" programs there. They reconnect, and log a few failed requests.{spared}"
     )
 
 
@@ -104,7 +117,27 @@ def _file_commands(
         yield f"    `{commands.write(first, kind)}`{likewise}"
 
 
-def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> Iterator[str]:
-    if own := [step for step in steps if step.who == table.ALL or step.who in kinds]:
+def _own(steps: Sequence[table.Step], need: ClientNeed, kinds: Collection[str]) -> list[table.Step]:
+    """Return the steps for these kinds, without those that the update takes for all of them."""
+    by_hand = {table.ALL, *need.by_hand} if need.by_hand else set()
+    fitting = (step for step in steps if step.who in {table.ALL, *kinds})
+    return [step for step in fitting if not step.is_by_hand or step.who in by_hand]
+
+
+def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.Step]:
+    """Ask for the restarts that a delivery leaves out. An API server rereads its certificate."""
+    rereading = {table.PATRONI, *([table.KUBERNETES] if need.need is table.CERTIFICATES else [])}
+    for client in need.delivered if need.need.changes_files else ():
+        if client.kind in rereading or (client.delivery and client.delivery.restart):
+            continue
+        words = f"restart it on one server of {client.name} after another, for its new files"
+        is_watched = client.kind == table.VIP_MANAGER or (client.delivery and client.delivery.unit)
+        if plan.delivery.handovers.to(client.name) and not is_watched:
+            words += ". Without a `unit`, its former files stop working once the new ones are there"
+        yield table.Step(client.kind, words)
+
+
+def _lines(when: str, steps: Sequence[table.Step]) -> Iterator[str]:
+    if steps:
         yield f"  {when}:"
-        yield from (Text("    {step}", step=step) for step in own)
+        yield from (Text("    {step}", step=step) for step in steps)

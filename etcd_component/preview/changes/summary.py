@@ -16,6 +16,7 @@ from etcd_component.preview.changes import (
     adopted_settings,
     adoption,
     certificates,
+    deliveries,
     instances,
     monitor,
     proxy,
@@ -50,7 +51,7 @@ def planned(
     sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=each.cluster.name, parts=parts)
         for each in plan.clusters
-        if (parts := _paragraph(each, [*_of_cluster(each, up_to_date)]))
+        if (parts := _paragraph(each, [*_of_cluster(each, up_to_date), *deliveries.changes(each)]))
     ]
     if {cluster.name for cluster in clusters} & {*from_0_1.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")

@@ -54,6 +54,8 @@ class Run:
         default_factory=dict, repr=False
     )
     """It also leaves a function that asks the nodes how long some departures must wait."""
+    proven: dict[str, frozenset[str]] = field(default_factory=dict)
+    """By cluster, the prefixes of the scopes whose servers are ready for its change of TLS."""
     comparisons: list[Callable[[], tuple[str, bool]]] = field(default_factory=list, repr=False)
     """Each says at the end what has become of one cluster's scopes, and whether it warns."""
     commands: set[str] = field(default_factory=set)

@@ -4,7 +4,7 @@ The check is no Command and changes no input, so it restarts nothing and saved p
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 import pulumi
 
@@ -31,6 +31,7 @@ class TrustGuard:
         if pulumi.runtime.is_dry_run() or sdk.is_mocked() or not self._voters[1:]:
             self._pending = ()
         self._watch: Watch | None = None
+        self._proven = run.current().proven.get(context.cluster.name, frozenset())
 
     def before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
         """Return the options for a member's step, which is checked after the `earlier` ones."""
@@ -39,7 +40,7 @@ class TrustGuard:
 
         async def checked() -> Sequence[pulumi.Resource]:
             context = self._context
-            if not await _may_have_patroni(context.cluster.name):
+            if not await _may_have_patroni(context.cluster.name, besides=self._proven):
                 return []
             failed = await ordering.unfinished(earlier).future()
             owner, logins = await context.owner.future(), await context.root.logins.future()
@@ -54,14 +55,14 @@ class TrustGuard:
         plan = self._context.plan
         unchanged = self._pending[self._pending.index(name) :]
         changed = [each for each in self._voters if each not in unchanged]
-        self._watch = self._watch or Watch(members, restarts=self._restarts)
+        self._watch = self._watch or Watch(members, restarts=self._restarts, proven=self._proven)
         display.progress(f"Checking Patroni's connections before {name} changes")
         try:
             await asyncio.to_thread(self._watch.check, changed, unchanged)
         except (outcomes.UnprovenError, InspectionError) as error:
             # Until the last member, Patroni has another one, and a later check may succeed.
             if len(unchanged) == 1:
-                display.warn(f"{plan.place}: {outcomes.unproven(name, error)}")
+                display.warn(f"{plan.place}: {outcomes.unproven(name, error, plan)}")
         except outcomes.StopError as stop:
             sdk.show_errors_once()
             is_shared = len(run.current().clusters) > 1
@@ -71,10 +72,10 @@ class TrustGuard:
             raise display.run_error(f"{plan.place}: {text}") from None
 
 
-async def _may_have_patroni(cluster: str) -> bool:
+async def _may_have_patroni(cluster: str, besides: Collection[str]) -> bool:
     """Use the reading of the review, so that a cluster without Patroni waits for nothing."""
     future = run.current().scopes.get(cluster)
     if future is None:
         return True
     reading = await asyncio.wrap_future(future)
-    return bool(reading.doubt) or any(each.servers for each in reading.scopes)
+    return bool(reading.doubt) or any(s.servers for s in reading.scopes if s.prefix not in besides)

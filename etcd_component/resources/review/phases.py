@@ -13,9 +13,11 @@ import pulumi
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.observe import edit, known_members, scopes
+from etcd_component.observe.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import removals
 from etcd_component.resources import sdk
@@ -54,6 +56,7 @@ class UpdateReview:
         is_offline = pulumi.runtime.is_dry_run() and not configuration.drift
         self._may_connect = self._has_machines and not is_offline
         self._drift: DriftObserver | None = None
+        self._servers: PreviewLook | None = None
 
     @property
     def configuration(self) -> Configuration:
@@ -83,6 +86,8 @@ class UpdateReview:
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift:
             finished.apply(partial(self._show_drift, self._drift))
+        if self._servers:
+            finished.apply(partial(self._show_servers, self._servers))
         if not self._whole_stack and self._in_context(self._plan).run.undeclared:
             finished.apply(self._check_undeclared)
         finished.apply(self._check_deletions)
@@ -116,6 +121,8 @@ class UpdateReview:
         if self._may_connect and self._plan.clusters:
             self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
             self._run.clean_ups.append(self._drift.clean_up)
+            if self._run.invoked.line.is_whole_update:
+                self._servers = PreviewLook(self._plan)
 
     def _start_reading_scopes(self) -> None:
         """Read Patroni's scopes for guards and closing words, while resources are registered."""
@@ -125,6 +132,7 @@ class UpdateReview:
                 reading = pool.submit(scopes.before_update, self._plan, plan)
                 self._run.scopes[plan.cluster.name] = reading
                 self._run.waits[plan.cluster.name] = partial(known_members.wait_now, plan, reading)
+                self._run.proven[plan.cluster.name] = Evidence(self._plan, plan).proven_scopes()
         pool.shutdown(wait=False)
 
     def _describe(self, plan: StackPlan) -> None:
@@ -136,6 +144,9 @@ class UpdateReview:
 
     async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
         self._report.drift(self._plan, await asyncio.to_thread(observer.reports), observer.problem)
+
+    async def _show_servers(self, look: PreviewLook, _: object) -> Any:
+        self._report.servers(self._plan, await asyncio.to_thread(look.seen))
 
     async def _check_undeclared(self, _: object) -> Any:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):

@@ -8,9 +8,11 @@ import pulumi
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, summary_mark
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.observe.client_servers import Seen
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.checks import Stage
+from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.plan.monitor.build import plan_monitor
@@ -21,6 +23,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.clients import connection_resets, notices
+from etcd_component.preview.changes.deliveries import catching_up
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
@@ -146,8 +149,15 @@ class Reporter:
                     display.warn(text, summary_mark.URGENT, afterwards=left)
                 else:
                     display.info(text, afterwards=left)
-            if resets := connection_resets(plan, stack.observed.patroni.get(plan.cluster.name)):
-                self.info(resets)
+            seen = stack.observed.patroni.get(plan.cluster.name)
+            self.info(connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
+
+    def servers(self, stack: StackPlan, further: Seen) -> None:
+        """Show in a preview which servers of clients are behind."""
+        seen = {**stack.observed.servers, **further}
+        for plan in stack.clusters:
+            if text := catching_up(plan, seen.get(plan.cluster.name, {})):
+                display.summary(self.words(text))
 
     def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
         """Show what the status finds. `failure` says why it could not observe a cluster."""

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from etcd_component.advice import database_servers
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words, some_of
@@ -79,11 +80,16 @@ class SilentError(StopError):
         )
 
 
-def unproven(member: str, reason: Exception) -> str:
+def unproven(member: str, reason: Exception, plan: ClusterPlan) -> str:
     """Return the warning of an update that goes on with this member."""
+    clients = [each for each in plan.cluster.settings.clients if each.kind == PATRONI]
+    check = (
+        f"`{database_servers.TRY_LOGIN}` must print its table on each server."
+        f" {database_servers.PREPARE}"
+    )
+    if clients and all(each.delivery for each in clients):
+        check = database_servers.ASK_STATUS
     return (
         f"{member} changes without proof that Patroni can connect afterwards ({reason}). If it"
-        " cannot, it demotes its primary. "
-        f"Afterwards, `{database_servers.TRY_LOGIN}` must print its table on each server."
-        f" {database_servers.PREPARE}"
+        f" cannot, it demotes its primary. Afterwards, {check}"
     )

@@ -33,9 +33,12 @@ _LONGEST_WAIT = 120
 class Watch:
     """This class follows one change from member to member."""
 
-    def __init__(self, members: Members, *, restarts: bool) -> None:
-        """Without `restarts`, a changed member keeps the connections that it had before."""
-        self._members, self._restarts = members, restarts
+    def __init__(self, members: Members, *, restarts: bool, proven: Collection[str] = ()) -> None:
+        """Without `restarts`, a changed member keeps the connections that it had before.
+
+        The scopes with the `proven` prefixes have the right files, and are left alone.
+        """
+        self._members, self._restarts, self._proven = members, restarts, proven
         self._settings = members.cluster.settings
         self._began: float | None = None
         self._scopes: dict[str, Scope] = {}
@@ -113,7 +116,8 @@ class Watch:
         if found.has_alarm:
             # The update may be what brings the writes back.
             raise UnprovenError("etcd has an alarm")
-        for scope in (each for each in found.reading.scopes if each.is_live):
+        unproven = (each for each in found.reading.scopes if each.prefix not in self._proven)
+        for scope in (each for each in unproven if each.is_live):
             if scope.stays_paused or is_accepted(scope.prefix, self._settings.accept_demotion):
                 self._scopes.pop(scope.prefix, None)
             else:

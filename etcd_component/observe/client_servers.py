@@ -1,0 +1,97 @@
+"""A review's look at the servers of clients with `hosts`, which changes nothing there."""
+
+import contextlib
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
+
+from etcd_component.model import Client, Node, resource_names
+from etcd_component.plan.delivery import early_edits, endings
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.render.delivery import request
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.protocol.delivery import LOOK, Report, Request
+from etcd_component.status.collect.visit import visit
+
+_PREVIEW_SECONDS: Final = 10
+Seen = dict[str, dict[str, dict[str, Report]]]
+"""Reports by cluster, client and address."""
+
+
+def observed(stack: StackPlan) -> Seen:
+    """Look at the servers of those clusters whose edit the checks must compare with them."""
+    if stack.configuration.unknown:
+        return {}
+    look = _Look(filter(early_edits.needs_look, stack.clusters), tries_login=True)
+    look.run()
+    return look.seen
+
+
+class PreviewLook:
+    """A look at all other servers while a preview goes on, to find those that are behind."""
+
+    def __init__(self, stack: StackPlan) -> None:
+        """Start to look."""
+        known = stack.observed.servers
+        plans = (p for p in stack.clusters if endings.may_wait(p) and p.cluster.name not in known)
+        self._look = _Look(() if stack.configuration.unknown else plans, tries_login=False)
+        self._deadline = time.monotonic() + _PREVIEW_SECONDS
+        self._thread = threading.Thread(target=self._run, daemon=True)
+        self._thread.start()
+
+    def seen(self) -> Seen:
+        """Return the reports when all servers have answered, or the time is over."""
+        self._thread.join(max(self._deadline - time.monotonic(), 0))
+        return self._look.seen
+
+    def _run(self) -> None:
+        # No thread can be started any more once a failed preview ends.
+        with contextlib.suppress(RuntimeError):
+            self._look.run()
+
+
+class _Look:
+    """One login on each server, for all of its clients."""
+
+    def __init__(self, plans: Iterable[ClusterPlan], *, tries_login: bool) -> None:
+        self.seen: Seen = {}
+        self._requests: dict[Node, list[Request]] = defaultdict(list)
+        for plan in plans:
+            for client in plan.delivery.clients:
+                self._add(plan, client, tries_login=tries_login)
+
+    def run(self) -> None:
+        for_each(self._visit, self._requests)
+
+    def _add(self, plan: ClusterPlan, client: Client, *, tries_login: bool) -> None:
+        assert client.delivery
+        former = {each.client for each in plan.delivery.handovers.to(client.name)} - {client.name}
+        wanted = request(
+            _recorded_bundle(plan, client),
+            client.delivery,
+            LOOK,
+            former_names=tuple(sorted(former)),
+            tries_login=tries_login,
+        )
+        reports = self.seen.setdefault(plan.cluster.name, {})[client.name] = {}
+        for server in client.delivery.servers:
+            reports[server.address] = Report(client.name, "timed out", has_answered=False)
+            self._requests[server].append(wanted)
+
+    def _visit(self, server: Node) -> None:
+        requests = self._requests[server]
+        for asked, report in zip(requests, visit(server.login, requests), strict=True):
+            self.seen[asked.cluster][asked.client][server.address] = report
+
+
+def _recorded_bundle(plan: ClusterPlan, client: Client) -> ClientBundle:
+    """Return what the last update had to deliver. A new client has no credentials yet."""
+    previous, cluster = plan.previous, plan.cluster
+    identity = previous.pki.certificate(resource_names.client(cluster.name, client.name)).identity
+    password = next(iter(previous.access.possible_passwords(client.user.name)), "")
+    bundle = ClientBundle.for_client(client, cluster, password, previous.pki.bundle, *identity)
+    return replace(bundle, endpoints=previous.endpoints or bundle.endpoints)

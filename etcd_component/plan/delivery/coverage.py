@@ -1,0 +1,48 @@
+"""Which scopes get their files from an update, and which of their logins a handover protects."""
+
+from etcd_component.advice.clients import PATRONI
+from etcd_component.model import Client
+from etcd_component.plan.pki.revocations import serials_of
+from etcd_component.plan.types import ClusterPlan
+
+
+def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
+    """Return the clients with `hosts` that cover a scope; none if one without is closer to it."""
+    clients = plan.cluster.settings.clients
+    covering = [c for c in clients if c.kind == PATRONI and prefix.startswith(c.permission.key)]
+    closest = max(covering, key=lambda c: (len(c.permission.key), bool(c.delivery)), default=None)
+    return [each for each in covering if each.delivery] if closest and closest.delivery else []
+
+
+def successors(plan: ClusterPlan, name: str) -> list[Client]:
+    """Return the clients with `hosts` that have this name, or take its place."""
+    handover = plan.delivery.handovers.of(name)
+    names = {name, *(handover.successors if handover else ())}
+    return [each for each in plan.delivery.clients if each.name in names]
+
+
+def kept_certificates(plan: ClusterPlan) -> dict[str, str]:
+    """Return the clients with `hosts` that get no new certificate, by its serial number."""
+    return {
+        plan.previous.pki.issued(each.name).current: each.name
+        for each in plan.delivery.clients
+        if not plan.pki.certificates.clients[each.name].reissue
+    }
+
+
+def unprotected_serials(plan: ClusterPlan, label: str) -> list[str]:
+    """Return what an entry of the revocation list revokes without waiting for a successor."""
+    revocations = plan.pki.revocations
+    ended = {each: revocations.ended[name] for name, each in revocations.ended_labels.items()}
+    protected = {*plan.delivery.hold.serials} - kept_certificates(plan).keys()
+    serials = ended.get(label) or serials_of(plan.previous.pki, label)
+    return [each for each in serials if each not in protected]
+
+
+def revoked_at_once(plan: ClusterPlan) -> dict[str, str]:
+    """Return those serial numbers for all new entries, each with its client if that is known."""
+    clients, revocations = plan.previous.pki.clients, plan.pki.revocations
+    holders = {serial: name for name, each in clients.items() for serial in each.serials}
+    labels = (*(revocations.ended_labels[name] for name in revocations.ending), *revocations.added)
+    serials = (serial for label in labels for serial in unprotected_serials(plan, label))
+    return {serial: holders.get(serial, "") for serial in serials}

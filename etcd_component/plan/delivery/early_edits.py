@@ -1,0 +1,176 @@
+"""The checks of an edit against what the review has seen on the servers of clients."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from etcd_component.advice import clients as table
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import join
+from etcd_component.model import Client
+from etcd_component.model.words import join_words
+from etcd_component.plan.delivery import coverage, endings, shown
+from etcd_component.plan.delivery.endings import Ending
+from etcd_component.plan.delivery.shown import Obstacle, Reason, Reports, Successor
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni.instructions import accepting, without_edit
+from etcd_component.plan.patroni.risk import RESUME
+from etcd_component.plan.pki import trust_change
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.protocol.delivery import CERTIFICATE, TRUST, Report, Settings
+
+_NEXT_LINE = ".\n  "
+_UNREAD = PatroniView(Reading(error="they were not read"))
+_HELD = frozenset({table.PASSWORD, table.REMOVED_USER})
+_END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNING}
+
+
+def needs_look(plan: ClusterPlan) -> bool:
+    """Tell whether the edit ends something that the servers may use, and that is not held."""
+    has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
+    ends_login = any(
+        each.need in _END_LOGINS
+        and table.PATRONI in (each.by_hand if each.need in _HELD else each.kinds)
+        for each in plan.client_needs
+    )
+    may_matter = has_patroni and ends_login and endings.may_wait(plan)
+    return may_matter or bool(endings.planned(plan))
+
+
+def refusals(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse to end a CA or a certificate while a server is not shown to do without it."""
+    for plan in stack.clusters:
+        seen = Evidence(stack, plan)
+        for ending in seen.endings:
+            if found := seen.blocking(ending):
+                text = f"it is too early for this edit, by which {ending.event}"
+                lines = join(_NEXT_LINE, [*map(str, found), *_ways(plan, seen, ending, found)])
+                yield Problem(
+                    plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
+                )
+
+
+def warnings(stack: StackPlan) -> Iterator[Problem]:
+    """Name the servers that a pause, an accepted demotion or a half-done edit leaves behind."""
+    for plan in stack.clusters:
+        seen = Evidence(stack, plan)
+        for ending in seen.endings:
+            if found := seen.endangered(ending):
+                steps = (
+                    "Correct that, and run `pulumi up` until it names no server. Until then Patroni"
+                    f" demotes its primary there unless it is paused. {RESUME}."
+                )
+                lines = by_hand(Action.DECIDE, join(_NEXT_LINE, [*map(str, found), steps]))
+                text = f"{ending.event}, although these are not ready"
+                yield Problem(plan.place, text, lines, is_warning=True, separator=":\n  ")
+
+
+class Evidence:
+    """What the servers of one cluster's clients have answered. Without a look, it shows nothing."""
+
+    def __init__(self, stack: StackPlan, plan: ClusterPlan) -> None:
+        """Take the observations of the review."""
+        self._plan = plan
+        self._reports = stack.observed.servers.get(plan.cluster.name, {})
+        self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
+        self.endings = endings.planned(plan) if self._reports else []
+
+    def blocking(self, ending: Ending) -> list[Obstacle]:
+        """Return the obstacles for which the edit is refused."""
+        found = [] if ending.has_begun else self.endangered(ending)
+        accepted = self._plan.cluster.settings.accept_demotion
+        return [each for each in found if not shown.is_waived(each, self.view.reading, accepted)]
+
+    def endangered(self, ending: Ending) -> list[Obstacle]:
+        """Return the obstacles of all clients that the edit may cut off."""
+        found = {
+            each.text: each
+            for client in self._plan.delivery.clients
+            if client in ending.suspects or self._is_cut_off(client, ending)
+            for each in self._against(client, ending)
+        }
+        return [*found.values()]
+
+    def proven_scopes(self) -> frozenset[str]:
+        """Return the prefixes of the scopes that are shown to outlast the change of TLS."""
+        if not self.endings or not trust_change.depends_only_on_files(self._plan):
+            return frozenset()
+        clients = self._plan.delivery.clients
+        return self._besides(
+            [o for e in self.endings for c in clients for o in self._against(c, e)]
+        )
+
+    def with_own_login(self) -> frozenset[str]:
+        """Return the prefixes of the scopes that are shown to log in as a client with `hosts`."""
+        if not self._reports:
+            return frozenset()
+        clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
+        return self._besides(
+            [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
+        )
+
+    def _besides(self, found: Sequence[Obstacle]) -> frozenset[str]:
+        delivered = frozenset(each.prefix for each in self._delivered().scopes)
+        return delivered.difference(*(each.prefixes for each in found))
+
+    def _delivered(self) -> Reading:
+        """Leave out the scopes whose files are copied by hand, which have their own guard."""
+        reading = self.view.reading
+        scopes = (each for each in reading.scopes if coverage.delivering(self._plan, each.prefix))
+        return replace(reading, scopes=tuple(scopes))
+
+    def _is_cut_off(self, client: Client, ending: Ending) -> bool:
+        programs = shown.own_programs(self._reports[client.name].values())
+        return any(p.settings.certificate and not ending.spares(p.settings) for p in programs)
+
+    def _against(self, client: Client, ending: Ending) -> list[Obstacle]:
+        judged = {
+            name: {address: _judged(each, ending) for address, each in reports.items()}
+            for name, reports in self._reports.items()
+        }
+        return self._unshown(client, judged, ending.successor)
+
+    def _unshown(
+        self, client: Client, reports: Mapping[str, Reports], successor: Successor
+    ) -> list[Obstacle]:
+        # The recorded servers stand for those of Outputs, and Patroni's keys reveal any other.
+        known = client.delivery and replace(client.delivery, is_complete=True)
+        return shown.unshown(
+            replace(client, delivery=known),
+            reports[client.name],
+            self._delivered() if client.kind == table.PATRONI else self.view.reading,
+            successor,
+            others=[report for each in reports.values() for report in each.values()],
+        )
+
+
+def _judged(report: Report, ending: Ending) -> Report:
+    """Compare the certificates with what the edit needs, and no longer with the state."""
+
+    def compared(seen: Settings) -> Settings:
+        others = tuple(each for each in seen.differs if each not in {CERTIFICATE, TRUST})
+        lacking = () if ending.spares(seen) else (CERTIFICATE, TRUST)
+        return replace(seen, differs=others + lacking)
+
+    programs = tuple(replace(each, settings=compared(each.settings)) for each in report.programs)
+    return replace(report, settings=compared(report.settings), programs=programs)
+
+
+def _ways(
+    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[Obstacle]
+) -> Iterator[str]:
+    """A refused update delivers nothing, so only one without the edit brings missing files."""
+    if not ending.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
+        yield "If that takes an update, leave this edit out of it"
+    else:
+        steps = filter(None, ("take back this edit", ending.first_step, "run `pulumi up`"))
+        yield f"To deliver what they lack, {join_words(steps)}. Then repeat the edit"
+    yield from without_edit(plan)
+    if all(each.prefixes for each in found):
+        names = {each.prefix: each.name for each in seen.view.reading.scopes}
+        scopes = sorted({names.get(prefix, prefix) for each in found for prefix in each.prefixes})
+        can_pause = seen.view.live and not seen.view.write_obstacle
+        pause = f"pause Patroni in {join_words(scopes)}, or " if can_pause else ""
+        accept = accepting(scopes, plan.cluster.settings.accept_demotion)
+        yield f"To go on without them, {pause}accept a demotion with " + accept

@@ -1,0 +1,112 @@
+"""The edits that end a CA or a certificate at once, because no hold can keep it valid."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from etcd_component.advice.clients import PATRONI
+from etcd_component.model import Client
+from etcd_component.model.words import join_words
+from etcd_component.plan.delivery import coverage
+from etcd_component.plan.delivery.shown import Successor
+from etcd_component.plan.pki import ca_rotation, trust_change
+from etcd_component.plan.types import ClusterPlan, Mode
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.delivery import Settings
+
+
+@dataclass(frozen=True, slots=True)
+class Ending:
+    """One such edit, and what it needs on the servers of clients."""
+
+    event: str
+    """What happens, as a clause."""
+    successor: Successor
+    spares: Callable[[Settings], bool]
+    """Whether a server's files still work afterwards. They need not be the newest for that."""
+    suspects: tuple[Client, ...]
+    """The clients that must be shown. Any other counts only if it is seen to be cut off."""
+    has_begun: bool
+    """Whether a member has the edit already, so that a refusal would leave it half done."""
+    first_step: str = ""
+    """What creates the successor, if there is none yet."""
+
+
+def may_wait(plan: ClusterPlan) -> bool:
+    """Tell whether the review has servers to look at, and would delay no cure by that."""
+    is_cure = (
+        plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
+    )
+    return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_cure
+
+
+def planned(plan: ClusterPlan) -> list[Ending]:
+    """Return those of an update. The renewal of a CA is none, because former files still work."""
+    # That edit has its own refusal, and no file on a server would lift it.
+    if not may_wait(plan) or ca_rotation.skips_steps(plan):
+        return []
+    return [*_of_signer(plan), *_of_removed_cas(plan), *_of_revocations(plan)]
+
+
+def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
+    """Leave out new clients, except for Patroni, whose keys may show it with other files."""
+    known, handovers = plan.previous.pki.clients, plan.delivery.handovers
+    clients = plan.delivery.clients
+    return tuple(c for c in clients if c.kind == PATRONI or c.name in known or handovers.to(c.name))
+
+
+def _of_signer(plan: ClusterPlan) -> Iterator[Ending]:
+    signer = plan.cluster.settings.signer
+    ca = certificates.first(plan.pki.trust.pems[signer])
+    installed = (trust_change.installed_certificate(plan, each) for each in plan.staying)
+    if ca and plan.pki.trust.changes_signer:
+        yield Ending(
+            f"CA {signer} begins to sign",
+            Successor.TRUST,
+            lambda seen: any(map(ca.is_same_ca, certificates.parse(seen.ca))),
+            _in_use(plan),
+            has_begun=any(map(ca.may_have_signed, filter(None, installed))),
+        )
+
+
+def _of_removed_cas(plan: ClusterPlan) -> Iterator[Ending]:
+    previous, trust = plan.previous, plan.pki.trust
+    staying = certificates.parse("\n".join(trust.pems.values()))
+
+    def spares(seen: Settings) -> bool:
+        own = certificates.first(seen.certificate)
+        return own is not None and any(ca.may_have_signed(own) for ca in staying)
+
+    def loses_valid_ca(bundle: str) -> bool:
+        cas = (each for each in certificates.parse(bundle) if each.end > plan.now)
+        return not all(any(map(ca.is_same_ca, staying)) for ca in cas)
+
+    if trust.removed:
+        bundles = filter(None, (previous.of(each.name).pki.get("ca.crt") for each in plan.staying))
+        yield Ending(
+            f"CA {join_words(map(str, trust.removed))} is removed",
+            Successor.CERTIFICATE,
+            spares,
+            _in_use(plan),
+            has_begun=not all(map(loses_valid_ca, bundles)),
+        )
+
+
+def _of_revocations(plan: ClusterPlan) -> Iterator[Ending]:
+    """A certificate that the stack has not issued may be the one that Patroni had before."""
+    if not (revoked := coverage.revoked_at_once(plan)):
+        return
+    holders, numbers = {*revoked.values()}, {int(each, 16) for each in revoked}
+    keeping = [name for each, name in coverage.kept_certificates(plan).items() if each in revoked]
+    labels = {label for each in plan.staying for label in plan.previous.of(each.name).revoked or ()}
+    yield Ending(
+        "certificates are revoked",
+        Successor.CERTIFICATE,
+        lambda seen: seen.serial not in numbers,
+        tuple(
+            each
+            for each in plan.delivery.clients
+            if each.name in holders or ("" in holders and each.kind == PATRONI)
+        ),
+        has_begun={*plan.pki.revocations.labels} <= labels,
+        first_step=f"raise the cert_generation of {join_words(keeping)}" if keeping else "",
+    )

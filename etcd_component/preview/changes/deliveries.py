@@ -1,0 +1,126 @@
+"""The sentences on the servers that get files, a reload or a restart."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from etcd_component.advice import clients as table
+from etcd_component.model import Client, Delivery
+from etcd_component.model.words import join_words, some_of
+from etcd_component.plan.delivery import coverage
+from etcd_component.plan.delivery.shown import Reports, own_programs
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.preview.changes.phrases import sentence
+from etcd_component.shared.protocol.delivery import PASSWORD, USER, Program, Report
+
+_PENDING = "which also applies any pending settings of PostgreSQL"
+
+
+def changes(plan: ClusterPlan) -> Iterator[str]:
+    """Say what follows from the edit, without a look at the servers."""
+    for client in plan.delivery.clients:
+        if servers := _receiving(plan, client):
+            yield sentence(servers, f"get<s|> the files of {client.name}")
+            yield from _activation(plan, client, servers)
+        if plan.delivery.handovers.to(client.name):
+            yield f"what {client.name} replaces stays valid until all its servers do without it"
+    for name, former in plan.previous.deliveries.items():
+        if left := _left(plan, name, former):
+            yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")
+
+
+def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
+    """Name the servers that are behind, or were changed by somebody else; empty if none are."""
+    clauses = [
+        clause
+        for client in plan.delivery.clients
+        for clause in _behind(plan, client, seen.get(client.name, {}))
+    ]
+    return f"Cluster {plan.cluster.name}: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
+
+
+def _addresses(delivery: Delivery | None) -> list[str]:
+    return [each.address for each in delivery.servers] if delivery else []
+
+
+def _receiving(plan: ClusterPlan, client: Client) -> list[str]:
+    assert client.delivery
+    has_new_files = (
+        plan.pki.trust.changes_bundle
+        or plan.delivery.handovers.to(client.name)
+        or any(each.need.changes_files and client in each.delivered for each in plan.client_needs)
+    )
+    if not has_new_files and _keeps_place(plan, client):
+        return _new_servers(plan, client)
+    unknown = [] if client.delivery.is_complete else ["any server that an Output adds"]
+    return [*_addresses(client.delivery), *unknown]
+
+
+def _keeps_place(plan: ClusterPlan, client: Client) -> bool:
+    former, wanted = (
+        each and replace(each, servers=(), restart=False, is_complete=True)
+        for each in (plan.previous.deliveries.get(client.name), client.delivery)
+    )
+    return former == wanted
+
+
+def _new_servers(plan: ClusterPlan, client: Client) -> list[str]:
+    known = _addresses(plan.previous.deliveries.get(client.name))
+    return [each for each in _addresses(client.delivery) if each not in known]
+
+
+def _left(plan: ClusterPlan, name: str, former: Delivery) -> list[str]:
+    successors = coverage.successors(plan, name)
+    staying = {address for each in successors for address in _addresses(each.delivery)}
+    return [each for each in _addresses(former) if each not in staying]
+
+
+def _changes_login(plan: ClusterPlan, client: Client) -> bool:
+    return any(each.hold.users for each in plan.delivery.handovers.to(client.name))
+
+
+def _activation(plan: ClusterPlan, client: Client, servers: Sequence[str]) -> Iterator[str]:
+    twice = " twice" if plan.delivery.changes_password(client) else ""
+    if client.kind != table.PATRONI:
+        yield from _restart(client, f"there{twice}")
+    elif _changes_login(plan, client):
+        yield f"Patroni is reloaded there{twice}, replicas first, {_PENDING}"
+    elif new := _new_servers(plan, client) if _keeps_place(plan, client) else servers:
+        where = "there" if new == servers else f"on {join_words(new)}"
+        yield f"a Patroni that runs {where} with another login is reloaded, {_PENDING}"
+
+
+def _restart(client: Client, where: str) -> Iterator[str]:
+    if not (client.delivery and client.delivery.restart):
+        return
+    if client.kind == table.VIP_MANAGER:
+        yield f"vip-manager is restarted {where}, which drops the address for a moment"
+    else:
+        yield f"{client.delivery.unit or 'its program'} is restarted {where}"
+
+
+def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str]:
+    planned = _receiving(plan, client)
+    for address, report in reports.items():
+        if not report.has_answered:
+            yield f"{address} does not answer, and gets any new files later ({report.error})"
+        elif report.outdated and address not in planned:
+            paths = some_of(report.outdated)
+            yield f"{address} gets the files of {client.name} again, to correct {paths}"
+    due = [
+        address
+        for address, report in reports.items()
+        if any(_is_due(client, report, each) for each in own_programs([report]))
+    ]
+    if client.kind != table.PATRONI:
+        if others := [each for each in due if each not in planned]:
+            yield from _restart(client, f"on {join_words(others)}")
+    elif due and not _changes_login(plan, client):
+        yield f"Patroni is reloaded on {join_words(due)}, {_PENDING}"
+
+
+def _is_due(client: Client, report: Report, program: Program) -> bool:
+    if not program.is_running or program.problem:
+        return False
+    has_other_login = not {USER, PASSWORD}.isdisjoint(program.settings.differs)
+    is_concerned = has_other_login or client.kind != table.PATRONI
+    return program.reload_is_due or bool(report.outdated and is_concerned)
