@@ -111,11 +111,11 @@ def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
         return Remedy("{connect}", connect=Manual(Action.OTHER, words))
     name = rejection.client if rejection.client in clients else clients[0]
     if any(each.client.name == name for each in view.etcd.cluster.hosted):
-        words = f"follow any finding on the client {name} that remains, and start a stopped Patroni"
+        rest = f"follow any finding on the client {name} that remains, and start a stopped Patroni"
         return Remedy(
             "run {up}, which delivers its files; then {follow}",
             up=view.command(UP.line),
-            follow=Manual(Action.LOOK, words),
+            follow=Manual(Action.LOOK, rest),
         )
     write = view.command(f"etcd-cluster client {name} ./{name} --at {database_servers.DIRECTORY}")
     copy = (
