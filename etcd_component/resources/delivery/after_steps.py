@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from contextvars import copy_context
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 import pulumi
 
@@ -64,9 +64,9 @@ class Deliveries:
         if pulumi.runtime.is_dry_run():
             # A saved plan must hold whether or not the servers answer.
             if plan.hold:
-                self.left = self.left.apply(lambda _: pulumi.UNKNOWN)
+                self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
-            left = pulumi.Output.from_input(self._deliver())
+            left: pulumi.Output[Handovers] = pulumi.Output.from_input(self._deliver())
             self.done = left.apply(lambda _: asyncio.gather(*self._later))
             if plan.hold:
                 self.left = left

@@ -1,0 +1,133 @@
+"""Which runs deliver, what their outputs say, and what waits for a server."""
+
+import asyncio
+import threading
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pulumi
+import pytest
+
+from etcd_component.model import Delivery
+from etcd_component.resources.delivery import after_steps
+from etcd_component.resources.messages import display
+from etcd_component.resources.steps.servers import Servers
+from etcd_component.state.last_update import parse
+from tests.unit.exported import export, record_of
+from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.simulated_servers import HOSTS, MAIN, REPLICA, Machine, World
+
+
+def model(size=1, **fields):
+    return cluster(size, clients=(replace(MAIN, **{"password": "old"} | fields),))
+
+
+def update(declared, former=None, **options):
+    before = parse(export(recorded(former or model()), revealed=True))
+    state = {name: {"stdout": each.stdout} for name, each in before.commands.items()}
+    return record(declared, before=before, state=state, **options)
+
+
+def password_in(made):
+    outputs = made.outputs["etcd"]
+    assert outputs["clients"]["main"]["user"] == "main"
+    assert outputs["clients"]["main"]["password"] == outputs["user_passwords"]["main"]
+    return outputs["user_passwords"]["main"]
+
+
+def left_open(made):
+    return record_of(parse(export(made, revealed=True))).access.handovers.unfinished
+
+
+@pytest.fixture
+def world(monkeypatch):
+    # These are shared, so they must not see the patches.
+    for size in (1, 2):
+        recorded(model(size))
+    world = World()
+    world.warnings = []
+    monkeypatch.setattr(after_steps, "sdk", SimpleNamespace(is_mocked=lambda: False))
+    monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
+    monkeypatch.setattr(display, "warn", world.warnings.append)
+    return world
+
+
+@pytest.mark.parametrize(
+    ("option", "delivers"),
+    [("YES", True), ("PLAN", True), ("TARGET", False), ("EXPECT_NO_CHANGES", False)],
+)
+def test_which_updates_deliver(world, monkeypatch, option, delivers):
+    monkeypatch.setenv(f"PULUMI_OPTION_{option}", "true")
+    made = update(model(password="new"))
+    assert (bool(world.visits), bool(left_open(made))) == (delivers, not delivers)
+    assert password_in(made) == world.users["main"] == ("new" if delivers else "old")
+    assert ("stay valid" in str(world.warnings)) is not delivers
+
+
+def test_a_preview_visits_nobody(world):
+    update(model(password="new"), preview=True)
+    assert world.visits == []
+
+
+def test_mocks_visit_nobody(world, monkeypatch):
+    monkeypatch.setattr(after_steps.sdk, "is_mocked", lambda: True)
+    update(model(password="new"))
+    assert world.visits == []
+
+
+def test_nothing_is_delivered_after_a_failed_step(world):
+    def fail():
+        after_steps.run.current().failed.append("etcd-1-rollout")
+
+    made = update(model(password="new"), program=fail)
+    assert (world.visits, password_in(made)) == ([], "old")
+
+
+def test_outputs_keep_the_old_password_while_a_server_is_down(world):
+    world.machines[REPLICA].is_down = True
+    made = update(model(password="new"))
+    assert (password_in(made), left_open(made)[0].passwords) == ("old", ("old",))
+    assert f"{REPLICA} does not answer" in str(world.warnings)
+
+
+def test_an_unexpected_error_fails_no_update(world):
+    world.visit = lambda *_: {}["a secret"]
+    assert password_in(update(model(password="new"))) == "old"
+    assert "has ended with KeyError." in str(world.warnings)
+
+
+def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world):
+    deleting, managers, endpoints, visit = threading.Event(), [], set(), world.visit
+
+    def hanging(login, requests):
+        assert deleting.wait(60)
+        endpoints.update(each.endpoints for each in requests)
+        return visit(login, requests)
+
+    world.visit, after_steps.sdk.around_deletions = hanging, managers.append
+    update(model(1), model(2))
+    with managers[0]():
+        deleting.set()
+    assert endpoints == {model(1).endpoints}
+
+
+def test_a_server_may_wait_for_the_password_that_changes(world, monkeypatch):
+    late, passwords, accepted = "10.10.20.12", [], after_steps.Deliveries.accepted
+
+    def noting(*arguments):
+        passwords.append(accepted(*arguments))
+        return passwords[-1]
+
+    async def resolved(_):
+        while not passwords:
+            await asyncio.sleep(0)
+        await pulumi.Output.all(*passwords).future()
+        world.machines[late] = Machine()
+        return {"main": Delivery((*HOSTS.servers, node(late)))}
+
+    monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
+    monkeypatch.setattr(after_steps.Deliveries, "accepted", noting)
+    monkeypatch.setattr(Servers, "resolved", resolved)
+    made = update(model(password="new", delivery=replace(HOSTS, is_complete=False)))
+    assert (password_in(made), world.logins, world.warnings) == ("new", {("main", "new")}, [])
+    assert late in world.visits
