@@ -1,0 +1,103 @@
+"""Only a reload that Patroni has finished counts. A small process plays Patroni."""
+
+import os
+import shutil
+import subprocess
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.guest import processes, reloading, systemd
+from etcd_component.shared.protocol.delivery import LOOK, RELOAD
+
+PROGRAM = """
+import os, signal, sys
+def reload(*_):
+    for path in os.environ["READS"].split():
+        open(path).close()
+if "STARTING" not in os.environ:
+    signal.signal(signal.SIGHUP, reload)
+print(flush=True)
+sys.stdin.read()
+"""
+STEPS = ["config.yml", "postmaster.pid", "postgresql.auto.conf"]
+
+
+@pytest.fixture
+def reload(server, etcd, monkeypatch):
+    """Deliver a new login to a process that reads these files on SIGHUP; return the error."""
+    monkeypatch.setattr(reloading, "SETTLE_SECONDS", 0)
+    own = "name: db-1\npostgresql: {data_dir: .}\n"
+    file = server.write("config.yml", own + server.copy(etcd.bundle()))
+    server.write("postmaster.pid", f"{os.getpid()}\n")
+    server.write("postgresql.auto.conf", "")
+    server.install(file)
+
+    def run(reads=STEPS, **variables):
+        if reads != STEPS:
+            server.write("patroni.dynamic.json", '{"ttl": 1}')
+        with subprocess.Popen(
+            [sys.executable, "-S", server.write("bin/patroni", PROGRAM), file],
+            env={"READS": " ".join(reads), **variables},
+            cwd=server.etc,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        ) as child:
+            child.stdout.readline()
+            server.processes = [processes.find(child.pid)._replace(unit="patroni.service")]
+            error = server.visit(bundle := etcd.bundle(), RELOAD, config=file).error
+            (later,) = server.visit(bundle, LOOK, config=file).programs
+            assert (later.has_loaded_login, later.reload_is_due) == (not error, bool(error))
+            assert child.poll() is None
+        return error
+
+    return run
+
+
+def test_a_finished_reload_is_remembered(reload):
+    assert reload() == ""
+
+
+@pytest.mark.parametrize("reads", [[], STEPS[:1], STEPS[::-1]])
+def test_a_signal_or_half_a_reload_shows_nothing(reload, reads):
+    assert "patroni.service has not" in reload(reads)
+
+
+def test_a_logged_failure_shows_that_the_login_may_be_the_old_one(reload, monkeypatch):
+    monkeypatch.setattr(systemd, "journal", lambda *_: "ERROR: Failed to reload config_file=x")
+    assert "has not finished" in reload()
+
+
+def test_a_process_without_a_handler_gets_no_signal(reload):
+    assert "is just starting" in reload(STARTING="1")
+
+
+def test_postgresql_conf_is_not_rewritten_on_a_full_disk(reload, monkeypatch):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=0))
+    assert "is full" in reload()
+
+
+def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
+    server.write("lib/patroni/config.py", "def Config(_): raise KeyError('secret-one')")
+    assert "rejects its configuration" in reload(PYTHONPATH=str(server.etc / "lib"))
+
+
+def test_a_stopped_unit_has_its_variables_and_arguments(server):
+    file = server.write("env.conf", "# comment\nFILE='/etc/p.yml'\nB=file\n")
+    unit = systemd.parsed(
+        'Id=patroni@15-main.service\nMainPID=0\nUser=postgres\nEnvironment="A=a b" B=unit\n'
+        f"EnvironmentFiles={file} (ignore_errors=yes)\n"
+        "ExecStart={ path=/usr/bin/patroni ; argv[]=/usr/bin/patroni ${FILE} ; pid=0 }"
+    )
+    assert unit.argv == ["/usr/bin/patroni", "/etc/p.yml"]
+    assert unit.environment == {"A": "a b", "B": "file", "FILE": "/etc/p.yml"}
+
+
+def test_another_users_process_of_that_name_is_no_patroni(server, etcd):
+    server.one_file(etcd.bundle())
+    server.start()
+    (process,) = server.processes
+    stranger = process.account._replace(name="stranger", uid=54321)
+    server.units, server.processes = [], [process._replace(unit="", account=stranger)]
+    assert server.visit(etcd.bundle(), LOOK).programs == ()

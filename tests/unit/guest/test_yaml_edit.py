@@ -1,0 +1,64 @@
+"""An edit changes our keys, and no other byte."""
+
+import pytest
+
+from etcd_component.guest.yaml_edit import edited
+from etcd_component.shared.io.output import Refusal
+
+KEY, HOSTS, NO_URL = {"key": "new"}, {"hosts": ["a", "b"]}, {"url": None}
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+@pytest.mark.parametrize(
+    ("before", "values", "after"),
+    [
+        (
+            "# ä\netcd3:\n  key:   old  # why\nb: 1\n",
+            KEY,
+            '# ä\netcd3:\n  key:   "new"  # why\nb: 1\n',
+        ),
+        ("\ufeffetcd3:\n  key: old\n", KEY, '\ufeffetcd3:\n  key: "new"\n'),
+        ("etcd3:\n  key: 'new'\n", KEY, "etcd3:\n  key: 'new'\n"),
+        (
+            "etcd3:\n    a: 1 # c\n\n# b\nb: 1",
+            KEY,
+            'etcd3:\n    a: 1 # c\n    key: "new"\n\n# b\nb: 1',
+        ),
+        ("etcd3:\n  key:\n  a: 1\n", KEY, 'etcd3:\n  key: "new"\n  a: 1\n'),
+        ("etcd3:\n  key: >-\n    old\nb: 1\n", KEY, 'etcd3:\n  key: "new"\nb: 1\n'),
+        ("---\nb: |\n  text\n...\n", KEY, '---\nb: |\n  text\netcd3:\n  key: "new"\n...\n'),
+        ("etcd3:\nb: 1\n", KEY, 'etcd3: {"key": "new"}\nb: 1\n'),
+        ("etcd3: {a: 1,}\n", KEY, 'etcd3: {a: 1, "key": "new",}\n'),
+        ('{"b": 1}', KEY, '{"b": 1, "etcd3": {"key": "new"}}'),
+        ("etcd3: {url: u, a: 1}", NO_URL, "etcd3: {a: 1}"),
+        ("etcd3:\n  url: u\n  a: 1\n", NO_URL, "etcd3:\n  a: 1\n"),
+        ("etcd3:\n  hosts: x,y # c\n", HOSTS, 'etcd3:\n  hosts: ["a", "b"] # c\n'),
+        (
+            "etcd3:\n  hosts:\n  - x\n  a: 1\n",
+            HOSTS,
+            'etcd3:\n  hosts:\n  - "a"\n  - "b"\n  a: 1\n',
+        ),
+        ("b: &k old\netcd3:\n  key: *k\n", KEY, 'b: &k old\netcd3:\n  key: "new"\n'),
+        ("etcd3:\n  key: &k old\nb: *k\n", KEY, 'etcd3:\n  key: "new"\nb: "old"\n'),
+        ("b: &e {key: old}\netcd3: *e\n", KEY, 'b: &e {key: old}\netcd3: {<<: *e, "key": "new"}\n'),
+    ],
+)
+def test_the_rest_of_the_text_stays(before, values, after, newline):
+    text = edited(before.replace("\n", newline), ["etcd3"], values, "file")
+    assert text == after.replace("\n", newline)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "etcd3: &e {key: hidden}\nb: *e\n",
+        "b: &e {url: hidden}\netcd3: {<<: *e}\n",
+        "a: !!int hidden\n",
+        "a: *hidden\n",
+        "hidden",
+    ],
+)
+def test_what_cannot_be_proved_is_refused_without_a_quote(text):
+    with pytest.raises(Refusal) as refused:
+        edited(text, ["etcd3"], KEY | NO_URL, "file")
+    assert "hidden" not in str(refused.value)
