@@ -63,7 +63,7 @@ def wanted_access(request: Request, place: Placement) -> Access:
     return Access(
         identity.urls(request),
         place.paths,
-        request.user if request.password else "",
+        request.user if request.password or request.kind == PATRONI else "",
         request.password,
     )
 

@@ -186,6 +186,9 @@ class Visit:
         if not self._targets[0].changes.place.owner.uid and not accounts.find(owner):
             yield f"root owns the files until the user {owner} exists. Update again once it does"
         if request.config and not programs:
-            yield f"{request.config} does not exist yet. Update again once it does"
+            yield f"no Patroni reads {request.config} outside a container, so it was not edited"
+        for each in programs if self._written and request.kind == PATRONI else ():
+            if each.is_running and each.settings.login_works and not each.role:
+                yield f"{each.name} has no member key. If it logs `waiting on etcd`, restart it"
         if (request.unit or request.restart) and not any(each.unit for each in programs):
             yield f"{request.unit or 'its unit'} is not set up there, so nothing is restarted"

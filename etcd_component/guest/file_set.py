@@ -38,7 +38,9 @@ def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], N
             former = {name: file for name, file in found.items() if file}
             new = _write(inside, {**former, **files})
             test(directory / new)
-            if unlinked := sorted(files.keys() - linked):
+            # After a `chown -R`, root would not follow the links to the files of a new owner.
+            own = {name for name in linked if (inside / name).lstat().st_uid == os.getuid()}
+            if unlinked := sorted(files.keys() - own):
                 # A plain file becomes a link to its own content first, which no reader notices.
                 _activate(inside, _write(inside, former))
                 for name in unlinked:

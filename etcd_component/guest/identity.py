@@ -75,8 +75,9 @@ def _was_here(request: Request, found: Configuration) -> bool:
     A common CA alone shows nothing, because two clusters may share one.
     """
     account, keys = found.installation.account, found.keys or request.keys
-    if found.is_patroni and found.installation.process:
-        return _has_key(request, f"{keys}members/{found.name}")
+    is_running = found.is_patroni and found.installation.process
+    if is_running and _has_key(request, f"{keys}members/{found.name}"):
+        return True
     if found.access.password:
         with contextlib.suppress(errors.ApiError):
             etcd_login.log_in(
@@ -84,11 +85,12 @@ def _was_here(request: Request, found: Configuration) -> bool:
             )
             return True
     certificate = accounts.read_as(account, found.access.paths.cert)
-    if certificate == request.files[CERTIFICATE_FILE]:
+    if certificate and certificate == request.files[CERTIFICATE_FILE]:
         return True
     # Its password or certificate has ended meanwhile.
     return (
-        found.access.user.partition("+")[0] in {request.client, *request.former_names}
+        not is_running
+        and found.access.user.partition("+")[0] in {request.client, *request.former_names}
         and certificates.issuer_end(certificate, request.files[CA_FILE]) is not None
         and _has_key(request, f"{keys}initialize" if found.is_patroni else keys)
     )

@@ -120,6 +120,8 @@ def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
 
 def _without_unit(request: Request) -> list[Installation]:
     """Return a stopped Patroni that only its files give away."""
+    if processes.running(request.kind, in_container=True):
+        return []  # Paths of this machine mean nothing there.
     account = accounts.find(usual_owner(request)) or accounts.own()
     if request.config and Path(request.config).exists():
         return [Installation(PATRONI, account, config=Path(request.config))]

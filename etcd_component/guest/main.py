@@ -12,7 +12,7 @@ from dataclasses import asdict
 
 from etcd_component.guest.delivery import Visit
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.protocol.delivery import Report, Request
+from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, Report, Request
 
 _LONGEST_SECONDS = 600
 """A guest that hangs, as on a dead mount, must give up its lock."""
@@ -22,7 +22,7 @@ def main() -> None:
     """Serve all requests."""
     records = json.loads(sys.stdin.buffer.read())
     if os.getuid():
-        sys.exit("the login is not root, and sudo is turned off")
+        sys.exit(NOT_ROOT_STATUS)
     os.umask(0o022)
     os.chdir("/")
     os.environ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin"
@@ -51,4 +51,4 @@ def _served(request: Request, siblings: set[str]) -> Report:
     except Exception as error:  # noqa: BLE001 - its text may quote a password
         frame = traceback.extract_tb(error.__traceback__)[-1]
         problem = f"unexpected {type(error).__name__} in {frame.filename}, line {frame.lineno}"
-    return Report(request.client, problem, has_answered=False)
+    return Report(request.client, problem)

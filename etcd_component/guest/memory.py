@@ -10,6 +10,7 @@ import contextlib
 import fcntl
 import json
 import os
+import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -47,7 +48,16 @@ def recall(found: Configuration, process: Process) -> Loaded:
     is_as_started = not note and max([*times, *listed], default=0) < process.started
     if is_as_started or note.get("loaded") == times:
         return Loaded(paths, has_login=True)
+    if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
+        paths = Paths()  # They were edited by hand since its start, and the former ones are lost.
     return Loaded(paths, reload_is_due=bool(note.get("due")))
+
+
+def _birth(path: Path) -> int:
+    """Return when a path was created, which Python cannot ask; 0 if that is unknown."""
+    with contextlib.suppress(OSError, ValueError, subprocess.SubprocessError):
+        return int(subprocess.check_output(["stat", "-Lc%W", path], stderr=subprocess.DEVNULL))
+    return 0
 
 
 def remember(process: Process, paths: Paths, loaded: list[float] | None, *, due: bool) -> None:

@@ -169,7 +169,11 @@ def _owner(request: Request, survey: Survey, found: Configuration | None, key: P
 
 def _other_program(place: Placement, survey: Survey) -> str:
     for other in survey.others:
-        ours = (*place.paths, place.directory / f"{other.installation.kind}.yml")
+        copied = place.directory / f"{other.installation.kind}.yml"
+        if not other.found and copied.exists() and not (place.directory / file_set.MARKER).exists():
+            # Its scope and its DCS are unknown, and may come from this file.
+            raise Refusal(other.problem)
+        ours = (*place.paths, copied)
         theirs = [*other.found.access.paths, *map(str, other.found.texts)] if other.found else []
         if other.found:
             theirs += [path for path in place.paths if _has_other_use(other.found, Path(path))]

@@ -69,12 +69,15 @@ def find(pid: int) -> Process | None:
     return None
 
 
-def running(program: str) -> list[Process]:
-    """Return the main processes of a program, but none in a container, whose paths are not ours."""
+def running(program: str, *, in_container: bool = False) -> list[Process]:
+    """Return the main processes of a program, either of this machine or of its containers."""
     found = {}
     for at in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            is_it = _is_daemon(program, _strings(at / "cmdline")) and (at / "root").samefile("/")
+            is_it = (
+                _is_daemon(program, _strings(at / "cmdline"))
+                and (at / "root").samefile("/") != in_container
+            )
             if is_it and (process := find(int(at.name))):
                 found[process.pid] = process
     return [process for _, process in sorted(found.items()) if process.parent not in found]

@@ -33,14 +33,14 @@ class Server:
     def __init__(self, pair, number, layout):
         self.lab, self.number, self.layout = pair.lab, number, layout
         key = pair.lab.private_key.read_text()
-        self.login = Login(pair.lab.naming.address(number), 22, "root", private_key=key)
+        self.login = Login(pair.lab.naming.address(number), 22, "admin", sudo=True, private_key=key)
 
     def run(self, script):
         return shell(self.lab, self.number, script)
 
     def visit(self, bundle, mode, **fields):
         if bundle.kind == "patroni" and not self.layout.is_directory:
-            fields["config"] = self.layout.argument
+            fields.setdefault("config", self.layout.argument)
         (report,) = visit(self.login, [request(bundle, Delivery(**fields), mode)])
         assert report.has_answered, report.error
         assert bundle.password not in repr(report)
@@ -51,6 +51,18 @@ class Server:
         (program,) = report.programs
         assert (report.error, program.problem) == ("", "")
         return program
+
+
+def connect_second_instance(server, bundle):
+    """Debian's units for further clusters are unknown to systemd until they start."""
+    file = "/etc/patroni/15-other.yml"
+    server.run(
+        "cd /etc/systemd/system; sed 's/config.yml/%i.yml/' patroni.service >patroni@.service;"
+        f" echo '{{name: a, namespace: pg, scope: other}}' >{file}; systemctl daemon-reload"
+    )
+    program = server.program(bundle, RELOAD, config=file)
+    assert (program.unit, program.is_running) == ("patroni@15-other.service", False)
+    assert (program.settings.differs, program.settings.login_works) == ((), True)
 
 
 def refuse_bad_logins(server, bundles):
@@ -116,6 +128,8 @@ def test_a_reload_that_is_reported_has_changed_the_login(pair, project, connect,
         refuse_bad_logins(server, bundles)
         change_login(server, bundles["pg-next"])
         connect_vip_manager(server, bundles, pair.vip)
+        if server.layout == DEBIAN:
+            connect_second_instance(server, bundles["pg-other"])
 
     with same_primary(pair), ThreadPoolExecutor() as pool:
         list(pool.map(serve, servers))

@@ -22,6 +22,8 @@ USER, PASSWORD, CERTIFICATE, TRUST, ENDPOINTS = "user", "password", "certificate
 CA_FILE, CERTIFICATE_FILE, KEY_FILE = "ca.crt", "client.crt", "client.key"
 DIRECTORY = "/@directory@"
 """Stands for the directory in the texts of a request, because the server chooses it."""
+NOT_ROOT_STATUS = 77
+"""The exit status of a guest that does not run as root."""
 RELOAD_SECONDS = 90
 """The longest wait for one reload or restart."""
 
@@ -126,6 +128,7 @@ class Report:
     has_answered: bool = True
     """If false, nothing but `error` is known."""
     directory: str = ""
+    """Empty if `error` has kept the guest from looking; the rest then says nothing."""
     settings: Settings = Settings()
     """What the files in that directory say."""
     programs: tuple[Program, ...] = ()

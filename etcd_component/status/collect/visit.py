@@ -7,10 +7,18 @@ from dataclasses import asdict
 from etcd_component.model.decoding import from_json
 from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
-from etcd_component.shared.protocol.delivery import LOOK, RELOAD, RELOAD_SECONDS, Report, Request
+from etcd_component.shared.protocol.delivery import (
+    LOOK,
+    NOT_ROOT_STATUS,
+    RELOAD,
+    RELOAD_SECONDS,
+    Report,
+    Request,
+)
 from etcd_component.shared.values.json_object import json_object
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import NOT_ROOT, failure
 from etcd_component.status.collect.nodes import failure_reason
 
 _SECONDS = {LOOK: 25, RELOAD: 60 + 2 * RELOAD_SECONDS}
@@ -26,10 +34,14 @@ def visit(login: Login, requests: Sequence[Request]) -> list[Report]:
         status, printed, complaint = client.run_once(login, line, stdin, seconds)
     except InspectionError as error:
         reason = error.args[0]
+    except OSError as error:
+        reason = failure(f"`ssh` cannot be started here: {error.strerror}")
     else:
         for text in printed.splitlines():
             if reports := json_object(text).get("reports"):
                 return [from_json(Report, report) for report in reports]
         # Only the first line is quoted. A forced command may echo its input, which has secrets.
         reason = failure_reason(login, status, complaint, printed.partition("\n")[0])
+        if status == NOT_ROOT_STATUS:
+            reason = NOT_ROOT
     return [Report(request.client, reason, has_answered=False) for request in requests]

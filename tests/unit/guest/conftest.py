@@ -20,5 +20,9 @@ def server(tmp_path, monkeypatch):
     monkeypatch.setattr(systemd, "units", lambda _: made.units)
     monkeypatch.setattr(systemd, "restart", lambda _: made.start())
     monkeypatch.setattr(systemd, "journal", lambda *_: "")
-    monkeypatch.setattr(processes, "running", lambda _: made.processes)
+    monkeypatch.setattr(
+        processes,
+        "running",
+        lambda _, in_container=False: made.contained if in_container else made.processes,
+    )
     return made

@@ -75,7 +75,7 @@ class Etcd(ThreadingHTTPServer):
 
 class Server:
     def __init__(self, etc):
-        self.etc, self.units, self.processes = etc, [], []
+        self.etc, self.units, self.processes, self.contained = etc, [], [], []
 
     def write(self, name, text):
         path = self.etc / name

@@ -132,6 +132,7 @@ def test_our_etcd_is_recognised_after_all_members_were_replaced(server, etcd, tm
         file = server.one_file(replace(etcd.bundle(), endpoints=(gone.endpoint,)))
     if runs:
         server.start()
+        etcd.logins.clear()
         assert server.visit(etcd.bundle(), LOOK, config=file).programs[0].is_foreign
         etcd.keys |= {"/pg/main/members/db-1": "{}", "/pg/main/leader": "db-1"}
     assert connected(server.visit(etcd.bundle(), config=file)).role == "leader" * runs
@@ -194,7 +195,9 @@ def test_a_later_file_is_named(server, etcd):
 def test_a_broken_file_is_not_quoted(server, etcd):
     file = server.one_file(etcd.bundle())
     file.write_text("a: 1\npassword: secret-one: [\n")
-    assert "near line 2" in server.visit(etcd.bundle(), config=file).programs[0].problem
+    before = server.snapshot()
+    assert "near line 2" in server.visit(etcd.bundle(), config=file).error
+    assert server.snapshot() == before
 
 
 def test_other_paths_need_a_restart_until_it_has_happened(server, etcd):
@@ -250,3 +253,32 @@ def test_two_patronis_of_one_client_are_both_due(server, etcd):
         ("/pg/a/", True),
         ("/pg/b/", True),
     ]
+
+
+def test_a_patroni_that_waits_for_replaced_members_gets_the_new_ones(server, etcd, tmp_path):
+    with Etcd(tmp_path) as gone:
+        file = server.one_file(replace(etcd.bundle(), endpoints=(gone.endpoint,)))
+    server.start()
+    connected(report := server.visit(etcd.bundle(), config=file))
+    assert "restart it" in report.notes[0]
+
+
+def test_a_patroni_that_is_older_than_its_directory_has_other_paths(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    server.start()
+    server.processes = [each._replace(ticks=each.ticks - 6000) for each in server.processes]
+    assert server.visit(bundle, config=file).programs[0].needs_restart
+
+
+def test_the_file_of_a_patroni_in_a_container_stays(server, etcd):
+    file = server.write("patroni.yml", OWN)
+    server.contained = ["a process"]
+    assert "container" in server.visit(etcd.bundle(), config=file).notes[0]
+    assert file.read_text() == OWN
+
+
+def test_a_look_without_credentials_tries_those_of_the_server(server, etcd):
+    file = server.one_file(etcd.bundle())
+    unknown = replace(etcd.bundle("next"), password="", cert="", key="")
+    (program,) = server.visit(unknown, LOOK, config=file).programs
+    assert (program.problem, program.settings.login_works) == ("", True)
