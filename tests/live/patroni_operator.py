@@ -115,7 +115,7 @@ class Operator:
             "`(patronictl [^`]+)`": self._on_one,
             "only when `([^`]+)` prints its table": self._try_login,
             "`(systemctl [^`]+)`": self._on_each,
-            "`[^`]+` must |`(?:ttl|etcd3|--at)`": lambda: None,
+            "`[^`]+` must |`(?:ttl|etcd3|hosts|--at)`": lambda: None,
         }
         found = [*re.finditer("|".join([*steps, "`[^`]+`"]), advice)]
         assert found, advice

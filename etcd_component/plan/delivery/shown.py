@@ -218,20 +218,16 @@ def _of_program(
     who = f"{name} on {address}" if program.is_running else f"the stopped {name} on {address}"
     settings, lacks = program.settings, _lacks(program.settings, successor)
     has_other_paths = client.kind == PATRONI and program.is_running and program.needs_restart
-    if lacks and program.overrides:
-        fix = f"remove {join_words(program.overrides)} there"
-        if program.is_running:
-            fix += f". For a variable or a flag, also {_restart(client, program)}"
-        return Reason.OVERRIDDEN, f"{who} {lacks}, because other settings override it", fix
     if lacks and (problem := program.problem or error):
-        return Reason.UNDELIVERABLE, f"{who} {lacks}: " + problem, ""
+        reason = Reason.OVERRIDDEN if program.overrides else Reason.UNDELIVERABLE
+        return reason, f"{who} {lacks}: " + problem, ""
     if has_other_paths:
         text = f"{who} was started with other paths of its certificates"
         return Reason.NEEDS_RESTART, text, _restart(client, program)
     if lacks:
         return Reason.OUTDATED, f"{who} {lacks}", ""
     if settings.login_error or (program.is_running and not settings.login_works):
-        return _failed_login(who, settings.login_error or error)
+        return _failed_login(who, settings.login_error or program.problem or error)
     return _of_process(client, who, program, error, successor) if program.is_running else None
 
 

@@ -285,7 +285,7 @@ class Logins:
                 " go on without `hosts`, first delete only that field"
             )
         elif hint := self._easy_way(scope, lost):
-            way = f"{hint}. Or, {way}"
+            way = f"{hint}. Otherwise, {way}"
         if prefixes := self._other_prefixes(scope, lost):
             way = f"correct that if it is a typo. Otherwise, {way}"
         return Certain(_causes(lost) + prefixes, self._repair(scope), way, has_begun)
@@ -298,8 +298,8 @@ class Logins:
         if not able or _Loss.RIGHTS in lost.values() or {*map(former.get, lost)} != {PATRONI}:
             return ""
         return (
-            f"list its servers in the `hosts` of client {able[0]}, and the update changes the login"
-            " without a gap (see `etcd-cluster help patroni`)"
+            f"the easy way is to give client {able[0]} its `hosts`, with which this update changes"
+            " the login without a gap"
         )
 
     def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:

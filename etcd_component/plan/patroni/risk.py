@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from typing import Final
 
 COPY_FIRST: Final = (
-    "Otherwise first install its current files, as `etcd-cluster help patroni` says. If the paths"
-    " of its certificates have changed since it started, restart it in a pause"
+    "Otherwise first install its current files, as `etcd-cluster help connect-clients` says. If"
+    " the paths of its certificates have changed since it started, restart it in a pause"
 )
 RESUME: Final = (
     "When `patronictl list` shows every member and the Leader, run `patronictl resume` until it"

@@ -22,7 +22,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
             yield sentence(servers, f"get<s|> the files of {client.name}")
             yield from _activation(plan, client, servers)
         if plan.delivery.handovers.to(client.name):
-            yield f"what {client.name} replaces stays valid until all its servers do without it"
+            yield "their former credentials stay valid until all of them use the new ones"
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
             yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")

@@ -234,3 +234,10 @@ def test_a_connection_that_comes_back_is_not_taken_for_that_of_patroni():
         SharedHosts().roll_out()
     with pytest.raises(RejectedError, match="may fail"):
         SharedHosts(log_level="error").roll_out()
+
+
+def test_a_scope_whose_servers_are_shown_is_not_disturbed():
+    for proven, disturbed in (([MAIN.prefix], set()), (["/other/"], {"primary", "replica"})):
+        site = Site()
+        Watch(site, restarts=False, proven=proven).check(NAMES[:2], NAMES[2:])
+        assert site.disturbed == disturbed

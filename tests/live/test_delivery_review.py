@@ -1,0 +1,51 @@
+"""The review refuses what a database server is not ready for, and its advice leads on."""
+
+import pytest
+
+from dev.nodes.inspection import shell
+from etcd_component.advice.database_servers import show, show_certificate, show_trusted
+from tests.live.delivery_story import Story
+from tests.live.patroni_pair import pair, same_primary, start_with_hosts
+
+__all__ = ["pair"]
+
+pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+
+
+def refusal(story, **edit):
+    story.stack.edit(**edit)
+    outcome = story.stack.up(check=False)
+    print(outcome.text)
+    assert "it is too early for this edit" in outcome.text
+    story.undo()
+    return outcome.text
+
+
+def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_path):
+    stack = start_with_hosts(project, pair)
+    story, (first, second) = Story(stack, pair, connect, tmp_path), pair.addresses
+    ca, certificate = story.read(show("cacert")), story.read(show("cert"))
+
+    def overwrite(path):
+        shell(pair.lab, pair.numbers[1], f"cat /root/$(basename {path}) > {path}")
+
+    pair.run_on_both(f"cp {ca} {certificate} /root/")
+    with same_primary(pair):
+        story.update(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
+        overwrite(ca)
+        assert f"Patroni on {second} lacks the new CA" in refusal(story, etcd_ca_signing=2)
+        output = stack.action("up", "--yes")
+        print(output)
+        assert f"{second} gets the files of pg-main again" in " ".join(output.split())
+        assert f"{first} gets" not in output
+        assert story.read(show_trusted()).count("Subject:") == 2
+        story.update(etcd_ca_signing=2)
+
+        unlisted = refusal(story, etcd_ca_trusted=[2], **story.changed(hosts=[first]))
+        assert "that the `hosts` of pg-main lack" in unlisted
+        serial = story.read(show_certificate("serial")).partition("=")[2]
+        assert "raise the cert_generation of pg-main" in refusal(story, etcd_revoked=[serial])
+        overwrite(certificate)
+        assert f"{second} lacks the new certificate" in refusal(story, etcd_ca_trusted=[2])
+        stack.pulumi("up", "--yes")
+        story.update(etcd_ca_trusted=[2])

@@ -1,0 +1,264 @@
+"""The review of a cluster whose clients have `hosts`: what it refuses, lifts and says."""
+
+import re
+from copy import deepcopy
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+from dev.authority import Authority
+from etcd_component.model import Permission, Restore
+from etcd_component.observe import client_servers
+from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.delivery import early_edits
+from etcd_component.plan.patroni import known_members
+from etcd_component.preview.changes import deliveries
+from etcd_component.preview.changes.clients import connection_resets, notices
+from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST
+from etcd_component.state.last_update import parse
+from tests.unit.checking import having_seen
+from tests.unit.client_reports import DOWN, FIRST, GOOD, HOSTED, SECOND, SERVERS, running, served
+from tests.unit.demotions import CERTAIN, HARMLESS, PG, planned, said, scope, used, verdict
+from tests.unit.exported import with_client_certificates
+from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.half_done import exported
+from tests.unit.models import with_all
+
+BOTH, SIGNED = ({"ca_trusted": (1, 2), "ca_signing": number} for number in (1, 2))
+REMOVED = {"ca_trusted": (2,)}
+STEPS = pytest.mark.parametrize(("before", "after"), [(BOTH, SIGNED), (SIGNED, REMOVED)])
+CAS = {number: Authority(name=f"CA {number}") for number in (1, 2)}
+LEAVES = {number: ca.issue_member(used().instances[0])[0] for number, ca in CAS.items()}
+BUNDLE = CAS[1].pem + CAS[2].pem
+READY = replace(GOOD, certificate=LEAVES[2], ca=BUNDLE, differs=(CERTIFICATE, TRUST))
+BEHIND = replace(GOOD, certificate=LEAVES[1], ca=CAS[1].pem)
+COPIED = replace(PG, name="other", permission=Permission("readwrite", "prefix", "/pg/other/"))
+HAND_WORK = "cluster client|copy|systemctl reload|awk|openssl|runuser|give them|second client"
+
+
+def hosted(*others, **settings):
+    return used(clients=(HOSTED, *others), **settings)
+
+
+def edited(**fields):
+    return used(clients=(replace(HOSTED, **fields),))
+
+
+@cache
+def _export(clients, settings):
+    return with_client_certificates(deepcopy(exported(used(clients=clients, **dict(settings)))))
+
+
+def review(after, *scopes, second=None, clients=(HOSTED,), **before):
+    previous = parse(_export(clients, tuple(before.items())))
+    stack = planned(used(clients=clients), after, *(scopes or [served()]), previous=previous)
+    if not early_edits.needs_look(*stack.clusters) and second is None:
+        return stack
+    reports = {FIRST: running("db1", READY), SECOND: second or running("db2", READY)}
+    return having_seen(stack, servers={"etcd": dict.fromkeys(after.settings.deliveries, reports)})
+
+
+def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
+    """Mocks issue no real CAs, so this puts some into the plan."""
+    second = second or running("db2", READY)
+    stack = review(
+        hosted(*others, **after), *scopes, second=second, clients=(HOSTED, *others), **before
+    )
+    (plan,) = stack.clusters
+    plan.pki.trust.pems.update({each: CAS[each].pem for each in plan.pki.trust.pems})
+    for each in plan.cluster.instances:
+        step = after if has_begun and each.seq == 1 else before
+        plan.previous.of(each.name).pki.update(
+            {
+                "server.crt": CAS[step.get("ca_signing", 2)].issue_member(each)[0],
+                "ca.crt": "".join(CAS[number].pem for number in step["ca_trusted"]),
+            }
+        )
+    return stack
+
+
+def refusal(stack):
+    return "\n".join(map(str, checked(stack, Stage.EDIT).refusals))
+
+
+def proven(stack):
+    return early_edits.Evidence(stack, *stack.clusters).proven_scopes()
+
+
+def advice(stack):
+    return "\n".join([said(stack), *(n.text for n in notices(*stack.clusters, is_preview=True))])
+
+
+@STEPS
+def test_shown_servers_need_no_reset_and_no_check(before, after):
+    stack = rotation(before, after)
+    assert not refusal(stack)
+    assert not advice(stack)
+    assert proven(stack) == {"/pg/main/"}
+    assert not connection_resets(*stack.clusters, stack.observed.patroni["etcd"], proven(stack))
+
+
+@STEPS
+@pytest.mark.parametrize("second", [DOWN, running(settings=BEHIND)])
+def test_the_next_step_waits_for_each_server(before, after, second):
+    text = refusal(rotation(before, after, second=second))
+    assert SECOND in text
+    assert FIRST not in text
+    assert "take back this edit and run `pulumi up`" in text
+    assert not refusal(rotation(before, before, second=second))
+
+
+@STEPS
+def test_a_pause_an_acceptance_or_a_half_done_step_only_warns(before, after):
+    for stack in (
+        rotation(before, after, served(paused=True), second=DOWN),
+        rotation(before, {**after, "accept_demotion": ("main",)}, second=DOWN),
+        rotation(before, after, second=DOWN, has_begun=True),
+    ):
+        assert not refusal(stack)
+        assert SECOND in str(*early_edits.warnings(stack))
+        assert not proven(stack)
+
+
+def test_files_prove_nothing_about_cipher_suites():
+    assert not proven(rotation(SIGNED, {**REMOVED, "options": {"tls-min-version": "TLS1.3"}}))
+
+
+def test_a_scope_without_hosts_keeps_its_guard():
+    stack = rotation(SIGNED, REMOVED, served(), scope("other"), others=(COPIED,))
+    assert not refusal(stack)
+    assert proven(stack) == {"/pg/main/"}
+    assert "in scope other if" in said(stack)
+    assert "itself delivers the files of pg." in advice(stack)
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ({}, {}),
+        ({}, BOTH),
+        ({}, {"cert_generation": 2}),
+        (VALID, RENEWED),
+        (EXPIRED, OTHER),
+        (SIGNED, {**REMOVED, "restore": Restore(1, file="/old.db")}),
+    ],
+)
+def test_a_cure_or_an_edit_that_ends_nothing_looks_at_no_server(before, after):
+    stack = review(hosted(**after), **before)
+    assert not stack.observed.servers
+    assert not re.search(HAND_WORK, advice(stack))
+
+
+def test_a_serial_number_in_use_is_not_revoked():
+    after = hosted(revoked=(f"{BEHIND.serial:x}",))
+    assert SECOND in refusal(review(after, second=running(settings=BEHIND)))
+    assert SECOND in refusal(review(after, second=DOWN))
+    assert not refusal(review(after))
+
+
+def test_a_hold_does_not_protect_a_certificate_without_a_successor():
+    pki = review(hosted()).clusters[0].previous.pki
+    (pem,) = (each.pem for name, each in pki.certificates.items() if name.endswith(":pg"))
+    second = running(settings=replace(GOOD, certificate=pem))
+    stack = review(hosted(revoked=(pki.issued("pg").current,)), second=second)
+    assert "raise the cert_generation of pg" in refusal(stack)
+
+
+def test_a_server_that_is_down_does_not_keep_another_client():
+    assert not refusal(review(hosted(), second=DOWN, clients=(HOSTED, COPIED)))
+
+
+@pytest.mark.parametrize(
+    "edit", [{"password_generation": 2}, {"name": "pg2"}, {"cert_generation": 2, "revoked": (1,)}]
+)
+def test_a_handover_lifts_the_refusal(edit):
+    for before in (HOSTED, PG):
+        stack = review(edited(**edit), clients=(before,))
+        assert verdict(stack) == HARMLESS
+        assert not re.search(HAND_WORK, advice(stack))
+        assert not stack.observed.servers
+        assert not stack.clusters[0].trust_change.at_install
+        assert "`hosts`" in refusal(review(edited(**edit, delivery=None), clients=(before,)))
+
+
+@pytest.mark.parametrize("name", ["pg", "pg2"])
+@pytest.mark.parametrize("permission", [COPIED.permission, Permission("read", "prefix", "/pg/")])
+def test_a_handover_does_not_excuse_lost_rights(name, permission):
+    stack = review(edited(name=name, permission=permission, password_generation=2))
+    assert verdict(stack) == CERTAIN
+    assert not re.search(HAND_WORK, said(stack))
+
+
+def test_a_second_user_does_not_excuse_the_removal_of_the_delivered_one():
+    spare = replace(PG, name="spare")
+    assert verdict(review(used(clients=(spare,)), clients=(HOSTED, spare))) == CERTAIN
+    assert verdict(review(hosted(), clients=(HOSTED, spare))) == HARMLESS
+
+
+def test_a_shown_scope_does_not_log_in_as_root():
+    after = hosted(root_password=None, root_password_generation=2)
+    assert not said(review(after))
+    assert "etcd-cluster status" in said(review(after, second=DOWN))
+
+
+def test_a_delivery_lifts_no_refusal_about_addresses():
+    stack = review(with_all(hosted(), client_port=2389), second=running())
+    assert "none of the endpoints stays" in refusal(stack)
+    assert "restart patroni" in said(stack)
+    assert not re.search(HAND_WORK, advice(stack))
+
+
+def test_a_delivery_shortens_no_wait():
+    def seconds(client):
+        model = used(6, clients=(client,))
+        (plan,) = review(replace(model, instances=model.instances[3:]), clients=(client,)).clusters
+        scopes = known_members.exposed(plan, Reading((served(),)))
+        return known_members.longest_wait(plan.departures, scopes, {}).seconds
+
+    assert seconds(HOSTED) == seconds(PG) >= 300
+
+
+def test_the_preview_names_files_and_reloads():
+    def sentences(after):
+        return "; ".join(deliveries.changes(*review(after).clusters))
+
+    files = f"{FIRST} and {SECOND} get the files of pg"
+    assert not sentences(hosted())
+    assert sentences(edited(cert_generation=2)) == sentences(hosted(**BOTH)) == files
+    assert re.match(f"{files}.*reloaded.*pending settings", sentences(edited(name="pg2")))
+    assert "no new ones" in sentences(edited(delivery=None))
+
+
+def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch):
+    def visit(login, requests):
+        assert [each.mode for each in requests] == [LOOK]
+        old = running(settings=replace(GOOD, differs=(PASSWORD,)))
+        return [replace(old, outdated=("/p.yml",)) if login.host == SECOND else running("db1")]
+
+    monkeypatch.setattr(client_servers, "visit", visit)
+    stack = review(edited(delivery=replace(SERVERS, is_complete=False)))
+    text = deliveries.catching_up(*stack.clusters, client_servers.PreviewLook(stack).seen()["etcd"])
+    assert FIRST not in text
+    assert f"to correct /p.yml; Patroni is reloaded on {SECOND}, which also applies" in text
+
+
+def test_recorded_servers_stand_for_outputs():
+    client = replace(HOSTED, delivery=replace(SERVERS, is_complete=False))
+    assert proven(review(used(clients=(client,), revoked=("1f",))))
+
+
+@pytest.mark.parametrize("restart", [True, False])
+def test_another_program_is_restarted_or_the_reader_is_asked_to(restart):
+    vip = replace(HOSTED, kind="vip-manager", delivery=replace(SERVERS, restart=restart))
+    stack = review(used(clients=(replace(vip, cert_generation=2),)), clients=(vip,))
+    assert ("drops the address" in "".join(deliveries.changes(*stack.clusters))) == restart
+    assert ("restart it" in advice(stack)) != restart
+
+
+def test_an_interim_user_is_no_second_login():
+    in_etcd = hosted(replace(PG, name="pg+interim-1"))
+    assert (
+        verdict(planned(hosted(), edited(permission=COPIED.permission), in_etcd=in_etcd)) == CERTAIN
+    )
