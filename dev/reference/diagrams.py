@@ -113,7 +113,7 @@ def _ca_rotation() -> str:
             "CA 2 alone, to\nstop trusting CA 1",
         ),
     )
-    note = words(300, 328, "Give all clients their files before you start the next step.")
+    note = words(300, 328, "All clients need their files before you start the next step.")
     return picture("The three steps of a CA rotation", 350, *steps, note)
 
 

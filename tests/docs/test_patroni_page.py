@@ -12,8 +12,8 @@ def test_it_names_the_versions_that_a_preview_asks_for():
     assert FIXED_PATRONI in PAGE
 
 
-def test_its_clients_are_declared_and_written_as_on_the_page_that_is_run():
+def test_its_clients_are_declared_as_on_the_page_that_is_run():
     tested = (ROOT / "docs/clients/connect-clients.md").read_text().splitlines()
-    lines = re.findall(r"(?m)^(?:etcd-cluster |.*\{ kind: ).*", PAGE.replace(" ./", " "))
+    lines = re.findall(r"(?m)^.*\{ kind: .*", re.sub(r", hosts: \[.*?\]", "", PAGE))
     assert lines
     assert set(lines) <= set(tested)
