@@ -45,7 +45,7 @@ def notices(
         before = need.before if is_preview or (may_demote and not is_judged) else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
-        before = _feasible(_own(before, each, kinds), plan, seen)
+        before = tuple(_feasible(_own(before, each, kinds), plan, seen))
         after = _own(need.afterwards, each, kinds)
         earlier = [*_lines("Before the update", before)]
         later = [*_lines("After the update", [*after, *_restarts(plan, each)])]

@@ -122,6 +122,14 @@ def test_a_pause_an_acceptance_or_a_half_done_step_only_warns(before, after):
         assert not proven(stack)
 
 
+def test_an_outside_ca_signs_only_once_the_servers_trust_it():
+    before = {**VALID, "ca_trusted": (1, "external"), "ca_signing": 1}
+    second = running(settings=replace(READY, ca=BUNDLE + VALID["ca_cert"]))
+    text = refusal(review(hosted(**before | {"ca_signing": "external"}), second=second, **before))
+    assert f"{FIRST} lacks the new CA" in text
+    assert SECOND not in text
+
+
 def test_files_prove_nothing_about_cipher_suites():
     assert not proven(rotation(SIGNED, {**REMOVED, "options": {"tls-min-version": "TLS1.3"}}))
 
