@@ -12,6 +12,7 @@ ALONE = {
     "advice": set(),
     "shared": {"advice", "etcd_api"},
     "agent": {"advice", "etcd_api", "shared"},
+    "guest": {"advice", "etcd_api", "shared"},
     "etcd_api": set(),
     "cli": FLOOR.keys() - {"resources"},
 }
