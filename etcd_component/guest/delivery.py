@@ -66,6 +66,9 @@ class Visit:
                 self._write()
                 if mode == RELOAD:
                     self._reload()
+        elif mode != LOOK:
+            for found in self._survey.ours:
+                memory.note_start(found)
         return self._report()
 
     def _look(self) -> None:

@@ -53,6 +53,17 @@ def recall(found: Configuration, process: Process) -> Loaded:
     return Loaded(paths, reload_is_due=bool(note.get("due")))
 
 
+def note_start(found: Configuration) -> None:
+    """Note what a new Patroni has loaded, while no playbook has written its files again."""
+    process = found.installation.process
+    if not (found.is_patroni and process) or _note(process).exists():
+        return
+    with contextlib.suppress(OSError, Refusal), locked():
+        times, loaded = change_times(found), recall(found, process)
+        if loaded.has_login:
+            remember(process, loaded.paths, times, due=False)
+
+
 def _birth(path: Path) -> int:
     """Return when a path was created, which Python cannot ask; 0 if that is unknown."""
     with contextlib.suppress(OSError, ValueError, subprocess.SubprocessError):

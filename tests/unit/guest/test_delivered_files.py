@@ -91,13 +91,13 @@ def test_a_server_without_a_program_gets_the_files_of_the_command(server, etcd, 
             assert (directory / name).stat().st_mode & 0o777 == 0o600
 
 
-def test_a_visit_without_a_change_writes_and_asks_nothing(server, etcd):
+def test_a_visit_without_a_change_keeps_all_files_and_asks_nothing(server, etcd):
     file = server.one_file(bundle := etcd.bundle())
     file.chmod(0o600)
     server.start()
     before = server.snapshot()
     assert server.visit(bundle, config=file, tries_login=False).programs[0].has_loaded_login
-    assert (server.snapshot(), etcd.calls, memory.DIRECTORY.exists()) == (before, 0, False)
+    assert (server.snapshot(), etcd.calls) == (before, 0)
 
 
 def test_a_first_set_needs_no_login_and_no_owner(server, etcd):
