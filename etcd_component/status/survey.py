@@ -71,7 +71,6 @@ def _inspect_cluster(
     tunnels: dict[str, Dial] = {}
     inspections = {}
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
-        visits = pool.submit(servers.look, cluster.hosted if over_ssh else ())
         for member in cluster.members:
             if not (over_ssh and member.login):
                 continue
@@ -86,6 +85,9 @@ def _inspect_cluster(
             )
         read = partial(reader.read, hints=scopes.hints(cluster))
         statuses, cluster_status = query_members(cluster, tls, tunnels, read_scopes=read)
+        # Without etcd, a login would wait for each member in turn, and outlast the visit.
+        serves = any(each.healthy for each in statuses.values())
+        visited = servers.look(cluster.hosted if over_ssh else (), tries_login=serves)
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     if detours := _through_peers(cluster, statuses, facts, tunnels):
         # Those that answer are asked again, so that the positions in their logs compare.
@@ -105,7 +107,7 @@ def _inspect_cluster(
         time.time(),
         former,
         _refusals(facts),
-        visits.result(),
+        visited,
     )
     report = analyze(seen)
     reading = _scopes(seen, has_quorum=report.has_quorum)

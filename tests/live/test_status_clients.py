@@ -42,6 +42,7 @@ def test_the_status_compares_each_server_with_the_stack(pair, project, tmp_path)
         assert_findings(stack, "server-restart", "server-unlisted")
         update()
         pair.restart_in_a_pause()
+        stack.up()
         ends = [each["certificate_expires"] for each in assert_findings(stack)]
         assert [datetime.fromisoformat(each).timestamp() for each in ends] == [end, end]
 

@@ -46,14 +46,15 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
         )
 
 
-def look(hosted: Iterable[HostedClient]) -> ServerReports:
+def look(hosted: Iterable[HostedClient], *, tries_login: bool = True) -> ServerReports:
     """Ask all servers in parallel, with one login for all clients of a server."""
     asked: dict[tuple[str, Login], list[Request]] = {}
     found: dict[str, dict[str, Report]] = {}
     for each in hosted:
         found[each.client.name] = {}
+        wanted = replace(each.request, tries_login=tries_login)
         for server in each.client.delivery.servers if each.client.delivery else ():
-            asked.setdefault((server.address, server.login), []).append(each.request)
+            asked.setdefault((server.address, server.login), []).append(wanted)
     answers = for_each(lambda server: visit(server[1], asked[server]), asked)
     for ((address, _), requests), reports in zip(asked.items(), answers, strict=True):
         for sent, report in zip(requests, reports, strict=True):

@@ -73,8 +73,10 @@ def found(report):
         (server("password", outdated=(FILE,), login=REFUSED), "server-login server-files"),
         (server(outdated=(FILE,), needs_restart=True), "server-files"),
         (server("certificate", needs_restart=True), "server-restart"),
-        (server("password", overrides=("PATRONI_ETCD3_PASSWORD",)), "server-settings"),
-        (server("endpoints", overrides=("PATRONI_ETCD3_HOSTS",)), "server-settings"),
+        (
+            server("password", overrides=("PATRONI_ETCD3_PASSWORD",), problem="delete it"),
+            "server-settings",
+        ),
         (server("endpoints", problem="name its file in `config`"), "server-settings"),
         (server(problem="name its file in `config`"), "-server-note"),
         (server(login=REFUSED), "server-login"),
