@@ -22,7 +22,7 @@ from etcd_component.guest.changes import Changes
 from etcd_component.guest.configuration import Configuration
 from etcd_component.guest.installations import PATRONI
 from etcd_component.guest.survey import Survey
-from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.io.output import Refusal, rendered
 from etcd_component.shared.protocol.delivery import (
     LOOK,
     PASSWORD,
@@ -171,7 +171,7 @@ class Visit:
         errors = [*self._errors, *(each.error for each in self._targets if each.error)]
         return Report(
             request.client,
-            error="; ".join(dict.fromkeys(errors)),
+            error="; ".join(rendered(each) for each in dict.fromkeys(errors)),
             directory=str(first.place.directory),
             settings=settings,
             programs=tuple(

@@ -21,6 +21,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.values.json_object import json_object
 
 _SECONDS = 4
+_failed: set[str] = set()
+"""The URLs to ask last, so that a silent member delays a visit only once."""
 _T = TypeVar("_T")
 _Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
 
@@ -99,7 +101,8 @@ def _ask(
     failure = errors.ApiError("it has no endpoint with https")
     with accounts.acting_as(account):
         tls = _context(account, access)
-        for url in (url for url in access.urls if url.startswith("https://")):
+        urls = (url for url in access.urls if url.startswith("https://"))
+        for url in sorted(urls, key=lambda url: url in _failed):
             try:
                 with contextlib.closing(Connection(url, tls)) as connection:
                     if access.password or needs_gateway:
@@ -109,6 +112,7 @@ def _ask(
             except errors.WrongPassword:  # noqa: PERF203
                 raise
             except errors.ApiError as error:
+                _failed.add(url)
                 failure = error
     raise failure
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import asdict
 
 from etcd_component.guest.delivery import Visit
-from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.io.output import Refusal, print_json
 from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, Report, Request
 
 _LONGEST_SECONDS = 600
@@ -30,7 +30,7 @@ def main() -> None:
     # Another user may be unable to read Python's library, so load the codec of host names now.
     "host".encode("idna")
     requests = [Request(**record) for record in records]
-    sys.stdout.write(json.dumps({"reports": [*map(asdict, serve(requests))]}) + "\n")
+    print_json({"reports": [*map(asdict, serve(requests))]})
 
 
 def serve(requests: Sequence[Request]) -> list[Report]:

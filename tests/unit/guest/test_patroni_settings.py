@@ -282,3 +282,14 @@ def test_a_look_without_credentials_tries_those_of_the_server(server, etcd):
     unknown = replace(etcd.bundle("next"), password="", cert="", key="")
     (program,) = server.visit(unknown, LOOK, config=file).programs
     assert (program.problem, program.settings.login_works) == ("", True)
+
+
+def test_a_failing_member_is_asked_once(server, etcd, tmp_path, monkeypatch):
+    monkeypatch.setattr("etcd_component.guest.etcd_login._failed", set())
+    with Etcd(tmp_path, etcd.authority) as failing:
+        failing.logins, failing.grants = etcd.logins, False
+        bundle = replace(etcd.bundle(), endpoints=(failing.endpoint, etcd.endpoint))
+        server.one_file(bundle)
+        server.start()
+        connected(server.visit(bundle, LOOK))
+    assert failing.calls == len(["login", "rights"])
