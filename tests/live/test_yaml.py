@@ -58,9 +58,12 @@ def test_an_added_package_validates_and_previews(stack):
     monitor = {"type": "etcd-component:Monitor", "properties": properties}
     # As release 0.3 allowed: any spelling of an enum, and a known output for a plain property.
     loose = {"logLevel": "WARN", "quota": {"fn::secret": "4GiB"}}
+    hosts = ["${machine.stdout}", {"address": "${machine.stdout}", "sshUser": "dba"}]
+    loose["clients"] = {"pg": {"kind": "patroni", "prefix": "/pg/", "hosts": hosts}}
     edit(stack, etcd={"properties": {"nodes": [node], "backup": True, **loose}}, monitor=monitor)
     edit(stack, "outputs", monitor={"url": "${monitor.url}"})
     preview = stack.preview()
+    assert "etcd-servers" in preview.text, preview.text
     assert "monitor-owner" in preview.text, preview.text
     assert "exporterPort: 2381" in preview.text, preview.text
 
