@@ -20,13 +20,9 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
 
 _PAUSE_SECONDS = 2.0
-PAUSE_AFTER_DENIAL = 6.0
-"""sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
-RUNS_CLOUD_INIT = "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"
-"""The arguments of `test` for a machine that cloud-init is still setting up."""
 
 
 def to_ask(plan: StackPlan) -> list[Machine]:

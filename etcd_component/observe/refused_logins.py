@@ -9,6 +9,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure, Kind
+from etcd_component.ssh.probe import RUNS_CLOUD_INIT
 
 
 def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
@@ -36,7 +37,7 @@ def _may_boot(machine: Machine, failed: Failure) -> bool:
     if machine.node.resource_ids or failed.kind is not Kind.SUDO:
         return True
     try:
-        script = f"test {machines.RUNS_CLOUD_INIT}".encode()
+        script = f"test {RUNS_CLOUD_INIT}".encode()
         return client.run_once(login, "sh -s", script, logins.SECONDS)[0] != 1
     except InspectionError:
         return True

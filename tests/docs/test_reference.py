@@ -76,8 +76,9 @@ def test_the_schema_accepts_a_committed_stack_file_that_links_to_it(file: Path) 
 
 def test_the_schema_accepts_the_example_with_all_settings_uncommented() -> None:
     names = {*PARAMETERS, *monitor.FIELDS, *(f"etcd:{key}" for key in stack_config.KEYS)}
+    names |= {"pg-main", "pg-vip", *(field.name for field in access_fields.OF_CLIENT)}
     text = re.sub(
-        r"^( *)# ( *)([\w:]+):( |$)",
+        r"^( *)# ( *)([\w:-]+):( |$)",
         lambda match: (
             f"{match[1]}{match[2]}{match[3]}:{match[4]}" if match[3] in names else match[0]
         ),

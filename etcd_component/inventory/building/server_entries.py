@@ -98,10 +98,10 @@ def _items(hosts: Located) -> Iterator[Located]:
 
 def _key_and_login(item: Located, diagnostics: Diagnostics) -> tuple[str, dict[str, Any]]:
     """Return the host or group of an item, and its own login by the names of the parameters."""
-    key, body = values.plain(item.value), {}
+    key, body = values.plain(item.value), dict[Any, Any]()
     if isinstance(key, Mapping):
         key, body = _split(key)
-    key, written = values.text(key), {}
+    key, written = values.text(key), dict[Any, Any]()
     for name, value in body.items():
         if name in parameters.IGNORED:
             _warn_if_ignored(name, value, diagnostics)
@@ -131,10 +131,8 @@ def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
 def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
     """Keep a misspelt group from passing for the name of a server that is down."""
     if not (others.has_host(name) or {*".:["} & {*name}):
-        fix = f"name one of its groups; for a machine of this name, write a list: [{name}]"
-        raise InvalidValue(
-            f"the inventory has no group {shown(name)}", hint(name, others.groups, fix)
-        )
+        fix = f"name a group; for a machine of this name, write a list: [{name}]"
+        raise InvalidValue(f"there is no group {shown(name)}", hint(name, others.groups, fix))
 
 
 def _options(vars_: Vars, own: Mapping[str, Any], diagnostics: Diagnostics) -> dict[str, Any]:

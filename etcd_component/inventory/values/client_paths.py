@@ -16,7 +16,7 @@ _SHARED: Final = re.compile(
     r"/[^/]*|/home/[^/]+|/usr/local(/(s?bin|etc|lib|share))?|/pg/(bin|cert|conf|data)"
     r"|/var/(lib(/postgresql|/pgsql)?|log|cache|spool|opt|local|mail|backups)"
     r"|/etc/(default|sysconfig|etcd|etcd-client|patroni|postgresql|(ssl|pki(/tls)?)(/certs|/private)?"
-    r"|kubernetes(/manifests|/pki(/etcd)?)?)"
+    r"|kubernetes(/manifests|/pki)?)"
 )
 """Directories in which other programs have files, some with names like those of a client."""
 

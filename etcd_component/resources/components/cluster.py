@@ -264,13 +264,12 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
             clients[name] = {**clients[name], "hosts": hosts}
         values, previous = {**values, "clients": clients}, self._run.previous
         deliveries, warnings = await inputs.in_thread(
-            lambda: load_servers(
-                model, values, os.environ, previous=previous, offline=sdk.is_mocked()
+            partial(
+                load_servers, model, values, os.environ, previous=previous, offline=sdk.is_mocked()
             )
         )
-        for warning in warnings:
-            if warning not in self._configuration.warnings:
-                display.warn(arguments.without_secrets(warning))
+        for warning in sorted({*warnings} - {*self._configuration.warnings}):
+            display.warn(arguments.without_secrets(warning))
         return deliveries
 
     def _children(

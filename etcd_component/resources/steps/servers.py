@@ -17,11 +17,11 @@ from etcd_component.model import (
     resource_types,
     stored_servers,
 )
-from etcd_component.observe import server_logins
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import server_logins
 
 LateServers: TypeAlias = Callable[[], Awaitable[dict[str, Delivery]]]
 """Waits for the Outputs in `hosts`, and returns the deliveries of all clients."""
@@ -86,7 +86,9 @@ class Servers:
         self._run.clusters[cluster.name] = cluster
         for clash in delivery_clashes.of_cluster(cluster, [*self._run.clusters.values()]):
             if not settings.deliveries[clash.client].is_complete:
-                display.warn(f"{clash.client} gets no files: {clash.problem}. Fix: {clash.fix}")
+                display.warn(
+                    f"{clash.client} gets no files: " + clash.problem + ". Fix: " + clash.fix
+                )
                 delivery = deliveries[clash.client]
                 others = tuple(each for each in delivery.servers if each != clash.server)
                 deliveries[clash.client] = replace(delivery, servers=others, is_complete=False)

@@ -8,10 +8,9 @@ from pathlib import Path
 from typing import Final
 
 from etcd_component.model import Login, Node
-from etcd_component.observe.machines import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
 
 _BOOTS: Final = "cloud-init"
 _SCRIPT: Final = f"if [ {RUNS_CLOUD_INIT} ]; then echo {_BOOTS}; fi\n"
