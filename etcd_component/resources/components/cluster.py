@@ -263,6 +263,8 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         for name, hosts in (await arguments.resolve_hosts()).items():
             clients[name] = {**clients[name], "hosts": hosts}
         values, previous = {**values, "clients": clients}, self._run.previous
+        deliveries: dict[str, Delivery]
+        warnings: list[str]
         deliveries, warnings = await inputs.in_thread(
             partial(
                 load_servers, model, values, os.environ, previous=previous, offline=sdk.is_mocked()
