@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Client, Cluster, Permission
 from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
@@ -69,7 +70,8 @@ def _successors(previous: ClusterRecord, cluster: Cluster, former: Handover) -> 
         if each.name not in established
         and (each in covering or each.permission.key.startswith(former.keys))
     ]
-    yield from new or covering
+    # Clients of one scope are alternatives, but other programs may merely share their keys.
+    yield from new or (covering if former.kind in {PATRONI, VIP_MANAGER} else ())
 
 
 def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:

@@ -53,8 +53,8 @@ def warnings(done: Procedure) -> Iterator[str]:
         if not handover.successors and (what := _retired(done, handover)):
             yield (
                 f"client {handover.client}: retired {what}, and delivered nothing, because no"
-                " client with `hosts` succeeds it. A program that has used it needs the files of"
-                " `etcd-cluster client` and a reload now, and a paused Patroni before its resume."
+                " client with `hosts` succeeds it. A program that has used it needs new files"
+                " and a reload now, and a paused Patroni before its resume."
             )
 
 

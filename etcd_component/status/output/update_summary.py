@@ -52,7 +52,9 @@ def _removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
         yield f"{join_words(gone)} {'left' if is_over else later}"
     if kept := [each.name for each in undeclared if each.stays_member]:
         yield f"{join_words(kept)} did not leave (retain_on_delete)"
-    if logins := [*map(str, plan.access.removed)]:
+    # The delivery says whether it has retired these.
+    held = plan.delivery.hold.roles
+    if logins := [str(e) for e in plan.access.removed if e.kind == "user" or e.name not in held]:
         was, will = ("were", "are") if logins[1:] else ("was", "is")
         yield join_words(logins) + (f" {was} removed" if is_over else f" {will} removed at the end")
 

@@ -15,6 +15,7 @@ from etcd_component.state.last_update import parse
 from etcd_component.state.values import replace_secrets
 from etcd_component.status.collect import desired, passwords
 from etcd_component.status.collect.scopes import ScopeReader
+from etcd_component.status.output import update_summary
 from tests.unit.client_certificates import current, resource, up
 from tests.unit.exported import record_of
 from tests.unit.plans import plan_of
@@ -91,6 +92,12 @@ def test_a_certificate_is_held_whether_revoked_by_generation_or_by_serial():
         assert found.hold == Hold(serials=serial(first()))
 
 
+@pytest.mark.parametrize(("kind", "count"), [("patroni", 1), ("generic", 0)])
+def test_an_established_client_succeeds_only_one_of_its_scope(kind, count):
+    both = (replace(TOOL, kind=kind), replace(TOOL, kind=kind, name="other"))
+    assert len(handovers(up(cluster(1, clients=both)), cluster(1, clients=both[1:]))) == count
+
+
 def test_a_change_of_login_holds_the_former_user():
     fields = {"kind": "generic", "login": "certificate", "password": None}
     (found,) = handovers(first(kind="generic"), model(**fields))
@@ -118,6 +125,14 @@ def test_no_edit_drops_a_handover(declared, successors, is_killed):
     (found,) = handovers(state, declared)
     assert (found.hold.users, found.passwords) == (("tool",), (OLD, NEW))
     assert found.successors == successors
+
+
+def test_the_summary_does_not_call_a_held_client_removed():
+    def summary(declared):
+        return update_summary.done(plan_of(parse(first()), declared), {}, is_over=True)
+
+    assert "client tool was removed" in summary(cluster(1))
+    assert summary(model(name="next")) == ""
 
 
 def test_a_reverted_rename_holds_both_names():
