@@ -64,6 +64,7 @@ class Courier:
         """Take the ways to a server and to Patroni's keys, and `etcd_accept_demotion`."""
         self._visit, self._read, self._accepted = visit, read, accepted
         self._silent: dict[Login, str] = {}
+        self._residents: dict[Login, dict[str, Parcel]] = defaultdict(dict)
         self.reports: dict[Place, Report] = {}
         """The latest of each."""
         self.written: set[Place] = set()
@@ -123,12 +124,17 @@ class Courier:
         by_login: dict[Login, list[_Stop]] = defaultdict(list)
         for stop in stops:
             by_login[stop.server.login].append(stop)
+            self._residents[stop.server.login][stop.parcel.client.name] = stop.parcel
 
         def ask(login: Login) -> Sequence[Report]:
             requests = [_request(stop.parcel, mode) for stop in by_login[login]]
             if login in self._silent:
                 return [Report(r.client, self._silent[login], has_answered=False) for r in requests]
-            return self._visit(login, requests)
+            # The guest would take a client that it is not asked about for a former name of another.
+            residents = self._residents[login]
+            others = sorted(residents.keys() - {each.client for each in requests})
+            looks = [_request(residents[name], LOOK) for name in others]
+            return self._visit(login, [*requests, *looks])[: len(requests)]
 
         # Only a bastion limits how many logins may begin at once.
         if any(login.bastion for login in by_login):

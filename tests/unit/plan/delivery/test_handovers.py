@@ -17,9 +17,9 @@ from etcd_component.status.collect import desired, passwords
 from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.output import update_summary
 from tests.unit.client_certificates import current, resource, up
-from tests.unit.exported import record_of
+from tests.unit.exported import export, record_of
 from tests.unit.plans import plan_of
-from tests.unit.recording import cluster
+from tests.unit.recording import cluster, recorded
 from tests.unit.simulated_servers import MAIN
 
 OLD, NEW = "the-old-password", "the-new-password"
@@ -95,7 +95,8 @@ def test_a_certificate_is_held_whether_revoked_by_generation_or_by_serial():
 @pytest.mark.parametrize(("kind", "count"), [("patroni", 1), ("generic", 0)])
 def test_an_established_client_succeeds_only_one_of_its_scope(kind, count):
     both = (replace(TOOL, kind=kind), replace(TOOL, kind=kind, name="other"))
-    assert len(handovers(up(cluster(1, clients=both)), cluster(1, clients=both[1:]))) == count
+    state = export(recorded(cluster(1, clients=both)), revealed=True)
+    assert len(handovers(state, cluster(1, clients=both[1:]))) == count
 
 
 def test_a_change_of_login_holds_the_former_user():
