@@ -103,6 +103,8 @@ def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str
     for address, report in reports.items():
         if not report.has_answered:
             yield f"{address} does not answer, and gets any new files later ({report.error})"
+        elif report.error:
+            yield f"{address} may not get the files of {client.name} ({report.error})"
         elif report.outdated and address not in planned:
             paths = some_of(report.outdated)
             yield f"{address} gets the files of {client.name} again, to correct {paths}"

@@ -252,6 +252,12 @@ def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch)
     assert f"to correct /p.yml; Patroni is reloaded on {SECOND}, which also applies" in text
 
 
+@pytest.mark.parametrize("report", [DOWN, replace(DOWN, has_answered=True)])
+def test_the_preview_names_a_server_that_cannot_be_served(report):
+    text = deliveries.catching_up(*review(hosted()).clusters, {"pg": {SECOND: report}})
+    assert re.search(f"{SECOND}.*{report.error}", text)
+
+
 def test_recorded_servers_stand_for_outputs():
     client = replace(HOSTED, delivery=replace(SERVERS, is_complete=False))
     assert proven(review(used(clients=(client,), revoked=("1f",))))
