@@ -260,7 +260,7 @@ def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
     if not error:
         return Reason.LOGIN_FAILS, f"no login was tried for {who}", ""
     fix = "make sure that it can read its files and reach the members"
-    return Reason.LOGIN_FAILS, f"a login with the settings of {who} fails ({error})", fix
+    return Reason.LOGIN_FAILS, f"a login with the settings of {who} fails (" + error + ")", fix
 
 
 def _restart(client: Client, program: Program) -> str:
