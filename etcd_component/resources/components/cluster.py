@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeAlias, TypeVar, cast, overload
+from typing import Any, cast
 
 import pulumi
 
@@ -32,7 +32,13 @@ from etcd_component.plan.build import plan_cluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
-from etcd_component.resources.components.args import EtcdClusterArgs
+from etcd_component.resources.components.attributes import (
+    OUTPUTS,
+    Always,
+    Args_co,
+    Attribute,
+    MadeFrom,
+)
 from etcd_component.resources.components.output_types import (
     ArgumentExports,
     BundlesOutput,
@@ -65,56 +71,8 @@ from etcd_component.resources.steps.pki import Identity
 from etcd_component.resources.steps.servers import LateServers, Servers
 from etcd_component.state import formats
 
-_Arguments: TypeAlias = EtcdClusterArgs | Mapping[str, object]
-if TYPE_CHECKING:
-    import typing_extensions
 
-    # With a bound instead, a `dict[str, Any]` would make every attribute Any.
-    _Args_co = typing_extensions.TypeVar(
-        "_Args_co",
-        Cluster,
-        _Arguments,
-        _Arguments | Cluster,
-        default=_Arguments | Cluster,
-        covariant=True,
-    )
-else:  # Python's own takes a default from 3.13 on.
-    _Args_co = TypeVar("_Args_co", covariant=True)
-_OfModel = TypeVar("_OfModel")
-_OfArguments = TypeVar("_OfArguments")
-_OUTPUTS: Final = {
-    **{name: name for name in ("endpoints", "client_urls", "members", "ca_cert", "monitoring")},
-    **{name: name for name in ("root_password", "user_passwords")},
-    "client_cert": "client.certificate",
-    "client_key": "client.key",
-    "clients": "client_bundles",
-}
-"""Each output takes its value from this attribute."""
-
-
-class _Attribute(Generic[_OfModel, _OfArguments]):
-    """This descriptor reads an attribute of the resources, as an Output if they wait for Inputs."""
-
-    def __set_name__(self, _: type, name: str) -> None:
-        self._name = name
-
-    @overload
-    def __get__(self, cluster: None, _: type) -> Self: ...
-    @overload
-    def __get__(self, cluster: "EtcdCluster[Cluster]", _: type) -> _OfModel: ...
-    @overload
-    def __get__(self, cluster: "EtcdCluster[_Arguments]", _: type) -> _OfArguments: ...
-    @overload
-    def __get__(self, cluster: "EtcdCluster", _: type) -> _OfModel | _OfArguments: ...
-    def __get__(self, cluster: "EtcdCluster | None", _: type) -> Any:
-        return cluster._read(self._name) if cluster else self  # noqa: SLF001
-
-
-_Always: TypeAlias = _Attribute[_OfModel, _OfModel]
-"""Such an attribute has one type, however the cluster was made."""
-
-
-class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
+class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
     """This component runs an etcd cluster on Linux machines.
 
     Raft membership is the resource lifecycle: creating an instance joins it, updating it restarts
@@ -126,46 +84,46 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
 
     finished: pulumi.Resource
     """Pulumi creates this resource when the cluster runs and all declared users can log in."""
-    outputs = _Attribute[ModelExports, ArgumentExports]()
+    outputs = Attribute[ModelExports, ArgumentExports]()
     """A stack exports these values for the cluster. Keys and passwords are secret."""
-    model = _Attribute[Cluster, pulumi.Output[Cluster]]()
-    client_urls = _Attribute[str, TextOutput]()
+    model = Attribute[Cluster, pulumi.Output[Cluster]]()
+    client_urls = Attribute[str, TextOutput]()
     """The voters have these client URLs, separated by commas."""
-    endpoints = _Attribute[list[str], ListOutput[str]]()
+    endpoints = Attribute[list[str], ListOutput[str]]()
     """This list has the `host:port` of each voter."""
-    ca_cert = _Always[pulumi.Output[str]]()
+    ca_cert = Always[pulumi.Output[str]]()
     """This PEM text contains all trusted CAs."""
-    client = _Attribute[Identity, KeyPairOutput]()
+    client = Attribute[Identity, KeyPairOutput]()
     """The administrator connects with this certificate and key."""
-    clients = _Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
+    clients = Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
     """The declared clients have these certificates and keys, by client name."""
-    client_bundles = _Always[BundlesOutput]()
+    client_bundles = Always[BundlesOutput]()
     """Each declared client finds its credentials and configuration here, under its name."""
-    root_password = _Always[pulumi.Output[str]]()
-    passwords = _Attribute[dict[str, pulumi.Output[str]], PasswordsOutput]()
+    root_password = Always[pulumi.Output[str]]()
+    passwords = Attribute[dict[str, pulumi.Output[str]], PasswordsOutput]()
     """Declared users and clients have these passwords, by name.
 
     They resolve once etcd accepts them.
     """
-    user_passwords = _Always[PasswordsOutput]()
+    user_passwords = Always[PasswordsOutput]()
     """This one secret contains all of `passwords`."""
-    monitoring_client = _Attribute[Identity, KeyPairOutput]()
+    monitoring_client = Attribute[Identity, KeyPairOutput]()
     """This certificate and key can read metrics. Without a password they allow nothing else."""
-    monitoring = _Always[DocumentOutput]()
+    monitoring = Always[DocumentOutput]()
     """Your own monitoring system can use these values and ready-made files."""
-    monitored = _Always[pulumi.Output[MonitoredCluster]]()
-    given: _Always[BundlesOutput] = deprecated.attribute("given", "client_bundles")
-    watcher: _Attribute[Identity, KeyPairOutput] = deprecated.attribute(
+    monitored = Always[pulumi.Output[MonitoredCluster]]()
+    given: Always[BundlesOutput] = deprecated.attribute("given", "client_bundles")
+    watcher: Attribute[Identity, KeyPairOutput] = deprecated.attribute(
         "watcher", "monitoring_client"
     )
-    watched: _Always[pulumi.Output[MonitoredCluster]] = deprecated.attribute("watched", "monitored")
+    watched: Always[pulumi.Output[MonitoredCluster]] = deprecated.attribute("watched", "monitored")
     _is_former_call = False
 
     @deprecated.cluster_call(display.warn)
     def __init__(
         self,
         name: str,
-        args: _Args_co,
+        args: Args_co,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         """Validate, review and register the cluster `name`. A refusal is a RunError.
@@ -294,7 +252,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         return self._resources
 
     def _outputs(self) -> dict[str, Any]:
-        values = {name: self._read(attribute) for name, attribute in _OUTPUTS.items()}
+        values = {name: self._read(attribute) for name, attribute in OUTPUTS.items()}
         if self._has_former_outputs or self._is_former_call:
             return deprecated.outputs(values, {name: bundle.rules(name) for name in bundle.RULES})
         return values
