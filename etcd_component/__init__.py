@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     )
     from etcd_component.resources.components.cluster import EtcdCluster, by_cluster
     from etcd_component.resources.components.monitor import Monitor, MonitorArgs
-    from etcd_component.resources.components.program import load, run_stack
+    from etcd_component.resources.components.program import ReviewedStack, load, run_stack
     from etcd_component.resources.engine.run import read_state
     from etcd_component.resources.review.phases import Review
 
@@ -51,6 +51,7 @@ __all__ = [
     "PermissionArgs",
     "RestoreArgs",
     "Review",
+    "ReviewedStack",
     "ServerArgs",
     "Settings",
     "SshArgs",
@@ -67,6 +68,7 @@ _MODULES: Final = {
     "Monitor": "resources.components.monitor",
     "MonitorArgs": "resources.components.monitor",
     "Review": "resources.review.phases",
+    "ReviewedStack": "resources.components.program",
     "by_cluster": "resources.components.cluster",
     "load": "resources.components.program",
     "run_stack": "resources.components.program",

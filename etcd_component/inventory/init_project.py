@@ -14,7 +14,8 @@ def is_written(folder: Path) -> bool:
 
 def is_typed(folder: Path) -> bool:
     """Tell whether its program declares its cluster in Python."""
-    return "run_stack" not in read(folder / "__main__.py")
+    program = read(folder / "__main__.py")
+    return "run_stack" not in program and "ReviewedStack" not in program
 
 
 def command(folder: Path, stack: str) -> str:

@@ -1,12 +1,13 @@
 """This program runs a stack whose configuration has an inventory."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import pulumi
 
-from etcd_component import inventory
+from etcd_component import inventory, model
 from etcd_component.inventory import stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import KEYS, GetSetting, with_configuration
@@ -16,6 +17,90 @@ from etcd_component.resources import sdk
 from etcd_component.resources.components.stack_settings import stack_setting
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
+
+if TYPE_CHECKING:
+    from etcd_component.resources.components.cluster import EtcdCluster
+    from etcd_component.resources.components.monitor import Monitor
+
+
+class ReviewedStack:
+    """The stack's `etcd:` settings, validated and reviewed together.
+
+    Create an `EtcdCluster` for each of `clusters` and a `Monitor` for `monitor`, from the unchanged
+    models, and then call `finish`. The program must have no other cluster, and no `pulumi.run`.
+    """
+
+    def __init__(self) -> None:
+        """Read the settings. Raises RunError if they have errors or the update is refused."""
+        # The state and these imports each take a quarter of a second, so they load side by side.
+        with run.reading_state():
+            import etcd_component.resources.components.monitor  # noqa: F401 - and the cluster
+            from etcd_component.resources.review.phases import UpdateReview
+
+        if not sdk.is_mocked():
+            sdk.disable_debug_log(pulumi_arguments(), os.environ)
+        get, warnings = _settings()
+        with sdk.as_run_error():
+            self._review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
+        for warning in warnings:
+            display.warn(warning)
+
+    @property
+    def clusters(self) -> Sequence[model.Cluster]:
+        """The model of each cluster in the inventory."""
+        return self._review.configuration.clusters
+
+    @property
+    def monitor(self) -> model.Monitor | None:
+        """The model of the monitor, if the stack has one."""
+        return self._review.configuration.monitor
+
+    def finish(
+        self, clusters: "Sequence[EtcdCluster[model.Cluster]]", monitor: "Monitor | None" = None
+    ) -> dict[str, Any]:
+        """Complete the review, and return the stack's outputs by name.
+
+        Raises RunError if a component is missing, because Pulumi would delete it without a review.
+        """
+        from etcd_component.resources.components.cluster import by_cluster
+
+        declared = {cluster.model.name: cluster.outputs for cluster in clusters}
+        missing = [f"cluster {each.name}" for each in self.clusters if each.name not in declared]
+        if self.monitor and not monitor:
+            missing.append("the monitor")
+        if missing:
+            raise display.run_error(
+                f"the program leaves out {' and '.join(missing)}, which the stack's settings"
+                " declare. Fix: create each component, and pass it to `finish`"
+            )
+        outputs = by_cluster(declared)
+        previous = run.current().previous
+        if any(previous.cluster(each.name).has_former_outputs for each in self.clusters):
+            outputs = deprecated.exports(outputs, display.warn)
+        self._review.finish(clusters)
+        if not sdk.is_mocked():  # It works once in a process.
+            sdk.wait_for([cluster.finished for cluster in clusters])
+        return {
+            **outputs,
+            **(monitor.outputs if monitor else {}),
+            "runbook_url": self._review.configuration.runbook_url,
+        }
+
+
+def run_stack() -> None:
+    """Register and export all clusters and the monitor of the stack's `etcd:` settings.
+
+    The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
+    is registered if the inventory has errors or the update is refused.
+    """
+    stack = ReviewedStack()
+    from etcd_component.resources.components.cluster import EtcdCluster
+    from etcd_component.resources.components.monitor import Monitor, MonitorArgs
+
+    clusters = [EtcdCluster(cluster.name, cluster) for cluster in stack.clusters]
+    monitor = Monitor("monitor", MonitorArgs(stack.monitor, clusters)) if stack.monitor else None
+    for name, value in stack.finish(clusters, monitor).items():
+        pulumi.export(name, value)
 
 
 def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration:
@@ -29,52 +114,18 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
     return inventory.load(get, environ, previous=run.current().previous, stack=run.stack_name())
 
 
-def run_stack() -> None:
-    """Register and export all clusters and the monitor of the stack's `etcd:` settings.
-
-    The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
-    is registered if the inventory has errors or the update is refused.
-    """
-    # Reading the state and these imports each take a quarter of a second, so they run side by side.
-    with run.reading_state():
-        from etcd_component.resources.components.cluster import EtcdCluster, by_cluster
-        from etcd_component.resources.components.monitor import Monitor, MonitorArgs
-        from etcd_component.resources.review.phases import UpdateReview
-
-    get: GetSetting = stack_setting
-    warnings: list[str] = []
-    if not sdk.is_mocked():
-        sdk.disable_debug_log(pulumi_arguments(), os.environ)
-        directory = Path(pulumi.get_root_directory() or ".").absolute()
-        file = pulumi.get_stack(), directory, config_file(directory)
-        get = stack_file.as_written(get, *file)
-        warnings = [
-            *plaintext_warnings(stack_file.settings(*file)),
-            *stack_file.warnings(*file),
-            *stack_file.empty_secrets(get, *file),
-        ]
-    with sdk.as_run_error():
-        review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
-    for warning in warnings:
-        display.warn(warning)
-
-    configuration = review.configuration
-    clusters = [EtcdCluster(cluster.name, cluster) for cluster in configuration.clusters]
-    monitor = (
-        Monitor("monitor", MonitorArgs(configuration.monitor, clusters))
-        if configuration.monitor
-        else None
-    )
-    outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
-    previous = run.current().previous
-    if any(previous.cluster(each.name).has_former_outputs for each in configuration.clusters):
-        outputs = deprecated.exports(outputs, display.warn)
-    for key, value in (outputs | (monitor.outputs if monitor else {})).items():
-        pulumi.export(key, value)
-    pulumi.export("runbook_url", configuration.runbook_url)
-    review.finish(clusters)
-    if not sdk.is_mocked():  # It works once in a process.
-        sdk.wait_for([cluster.finished for cluster in clusters])
+def _settings() -> tuple[GetSetting, list[str]]:
+    """Return the stack's settings as its file spells them, and the warnings about that file."""
+    if sdk.is_mocked():
+        return stack_setting, []
+    directory = Path(pulumi.get_root_directory() or ".").absolute()
+    file = pulumi.get_stack(), directory, config_file(directory)
+    get = stack_file.as_written(stack_setting, *file)
+    return get, [
+        *plaintext_warnings(stack_file.settings(*file)),
+        *stack_file.warnings(*file),
+        *stack_file.empty_secrets(get, *file),
+    ]
 
 
 def _environment() -> dict[str, str]:
