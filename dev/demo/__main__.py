@@ -12,7 +12,7 @@ _NEXT = """
 Patroni and PostgreSQL are on {first} and {second}. To see them, type:
 
   make status{stack}
-  python3 -m dev.lab exec {first} -- patronictl -c {configuration} list
+  .venv/bin/python -m dev.lab exec {first} -- patronictl -c {configuration} list
 
 To see a delivery, add `password_generation: 2` to their client in {file}, and type:
 
