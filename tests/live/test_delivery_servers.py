@@ -77,7 +77,7 @@ def test_members_that_run_patroni_vip_manager_and_another_client(
     clients = {
         "pg-main": client_with_hosts(pair),
         "vip-main": CLIENTS["vip-main"] | {"hosts": pair.addresses},
-        "app": {"prefix": "/app/", "hosts": pair.addresses, "directory": "/etc/app"},
+        "app": {"kind": "generic", "prefix": "/app/", "hosts": pair.addresses},
     }
     config = inventory(nodes, 1, etcd_clients=clients)
     for seq, address in enumerate(pair.addresses, 2):
@@ -103,7 +103,7 @@ def test_members_that_run_patroni_vip_manager_and_another_client(
         print(story.up(etcd_clients=clients))
         story.assert_replaced(former)
         assert running("vip-manager") == managers
-        assert "vip-main" in story.output.partition("warning")[2]
+        assert "warning: client vip-main" in story.output
 
         clients["vip-main"]["restart"] = True
         story.update(etcd_clients=clients)
@@ -113,5 +113,5 @@ def test_members_that_run_patroni_vip_manager_and_another_client(
     assert (running("etcd"), running("vip-manager")) == (members, managers)
     assert story.users == {"root", *clients}
     put = "$(find /opt/etcd -name etcdctl -type f) put /app/key value"
-    assert story.read(f". /etc/app/etcdctl.env; {put}") == "OK"
+    assert story.read(f". /etc/etcd-client/app/etcdctl.env; {put}") == "OK"
     switch_over(pair, *leader_and_replica(pair))
