@@ -100,7 +100,9 @@ def certificate(
     # The CRL itself is on standard input, which a preview does not show.
     revoked = pki.revoked.apply(lambda entries: [("--revoked", str(each)) for each in entries])
     keep = [] if identity else ["--keep-certificate"]
-    stdin = pulumi.Output.secret(pulumi.Output.all(**files).apply(join_sections))
+    stdin: pulumi.Output[str] = pulumi.Output.secret(
+        pulumi.Output.all(**files).apply(join_sections)
+    )
     name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
     # A restore runs this step too, and so learns of the held users.
     revokes = bool(steps.plan.delivery.hold.serials)
