@@ -214,6 +214,8 @@ def test_other_paths_need_a_restart_until_it_has_happened(server, etcd):
     program = connected(server.visit(new, config=file))
     assert (program.needs_restart, program.has_loaded_login) == (False, True)
     assert theirs.items() <= server.snapshot().items()
+    file.write_text(OWN + text)  # The playbook runs again.
+    assert not connected(server.visit(new, config=file)).needs_restart
 
 
 def test_only_a_new_login_makes_a_reload_due(server, etcd):
