@@ -55,7 +55,7 @@ def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[
 def _successors(previous: ClusterRecord, cluster: Cluster, former: Handover) -> Iterator[Client]:
     """Yield the client itself if it stays, and otherwise those that take over its keys.
 
-    A new client may have only a part of them, as when one for a namespace is split by scope.
+    Each may have only a part of them, as when one for a namespace is split by scope.
     """
     clients = cluster.settings.clients
     if same := [each for each in clients if each.name == former.client]:
@@ -64,14 +64,13 @@ def _successors(previous: ClusterRecord, cluster: Cluster, former: Handover) -> 
     alike = [each for each in clients if each.delivery and each.kind == former.kind]
     established = {*previous.declared.get("clients", ())} - {*former.successors}
     covering = [each for each in alike if former.keys.startswith(each.permission.key)]
-    new = [
-        each
-        for each in alike
-        if each.name not in established
-        and (each in covering or each.permission.key.startswith(former.keys))
-    ]
+    related = [e for e in alike if e in covering or e.permission.key.startswith(former.keys)]
+    new = [each for each in related if each.name not in established]
     # Clients of one scope are alternatives, but other programs may merely share their keys.
-    yield from new or (covering if former.kind in {PATRONI, VIP_MANAGER} else ())
+    if former.kind not in {PATRONI, VIP_MANAGER} or any(each in covering for each in new):
+        yield from new
+    else:
+        yield from related
 
 
 def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:

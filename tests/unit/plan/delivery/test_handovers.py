@@ -99,6 +99,18 @@ def test_an_established_client_succeeds_only_one_of_its_scope(kind, count):
     assert len(handovers(state, cluster(1, clients=both[1:]))) == count
 
 
+@pytest.mark.parametrize("established", [(), ("a",), ("a", "b")])
+def test_a_namespace_is_handed_to_the_clients_of_its_scopes_whenever_they_were_added(established):
+    def with_prefix(name, prefix):
+        return replace(TOOL, name=name, permission=Permission("readwrite", "prefix", prefix))
+
+    parts = {name: with_prefix(name, f"/pg/{name}/") for name in "ab"}
+    before = (with_prefix("all", "/pg/"), *map(parts.get, established))
+    state = export(recorded(cluster(1, clients=before)), revealed=True)
+    (found,) = handovers(state, cluster(1, clients=(*parts.values(),)))
+    assert (found.hold.users, found.successors) == (("all",), ("a", "b"))
+
+
 def test_a_change_of_login_holds_the_former_user():
     fields = {"kind": "generic", "login": "certificate", "password": None}
     (found,) = handovers(first(kind="generic"), model(**fields))
