@@ -11,11 +11,14 @@ from etcd_component.state import results
 
 CURRENT: Final = "0.3"
 """The output `format` of components. It has the name of the first release that wrote it."""
+WITH_HANDOVERS: Final = "0.7"
+"""That of Pki after an update with a handover. An earlier release would ignore the hold, and end a
+login that servers still use, or never revoke a certificate."""
 FORMER_FILES: Final = "former_files"
 """The output of Pki that has the `FormerFiles` by client. A saved plan needs it even empty."""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
-_KNOWN: Final = (_UNMARKED, CURRENT)
+_KNOWN: Final = (_UNMARKED, CURRENT, WITH_HANDOVERS)
 _TYPES_OF_FIRST: Final = ("etcd:index:Cluster$etcd:index:Pki", "etcd:index:Monitor$command:")
 
 

@@ -126,7 +126,7 @@ class Pki(pulumi.ComponentResource):
         }
         self.register_outputs(
             {
-                "format": formats.CURRENT,
+                "format": formats.WITH_HANDOVERS if delivery.hold else formats.CURRENT,
                 "bundle": self.bundle,
                 "revocations": record,
                 **handover_record.outputs(delivery, delivery.handovers),
