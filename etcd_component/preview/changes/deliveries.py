@@ -23,6 +23,10 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
             yield from _activation(plan, client, servers)
         if plan.delivery.handovers.to(client.name):
             yield "their former credentials stay valid until all of them use the new ones"
+    for each in plan.delivery.handovers.unfinished:
+        if not each.successors:
+            when = " once its scopes are paused or stopped" if each.kind == table.PATRONI else ""
+            yield f"the former credentials of {each.client} stop working{when}, without a delivery"
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
             yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")

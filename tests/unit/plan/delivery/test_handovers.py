@@ -10,7 +10,9 @@ import pytest
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Permission, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.preview.changes import deliveries
 from etcd_component.shared.access.hold import Hold
+from etcd_component.state import formats
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import replace_secrets
 from etcd_component.status.collect import desired, passwords
@@ -169,6 +171,23 @@ def test_a_finished_handover_does_not_begin_again(edit):
 
 def test_the_old_password_is_recorded_as_a_secret():
     assert OLD not in json.dumps(replace_secrets(held(password=NEW), lambda _: ""))
+
+
+def test_a_release_that_knows_no_handover_refuses_a_state_with_one(monkeypatch):
+    states = [each["deployment"] for each in (first(), held(password=NEW))]
+    formats.require_known(states[1])
+    monkeypatch.setattr(formats, "_KNOWN", ("0.2", "0.3"))
+    formats.require_known(states[0])
+    with pytest.raises(formats.UnknownFormat):
+        formats.require_known(states[1])
+
+
+@pytest.mark.parametrize(("kind", "end"), [("patroni", "paused"), ("generic", "stop working")])
+def test_the_preview_announces_the_end_of_a_handover_that_has_lost_its_hosts(kind, end):
+    state = up(model(kind=kind, password=NEW), first(kind=kind))
+    plan = plan_of(parse(state), model(kind=kind, password=NEW, delivery=None))
+    (sentence,) = (each for each in deliveries.changes(plan) if "credentials of tool" in each)
+    assert end in sentence
 
 
 def test_a_stack_without_hosts_records_nothing():
