@@ -170,7 +170,8 @@ def _ways(
     if all(each.prefixes for each in found):
         names = {each.prefix: each.name for each in seen.view.reading.scopes}
         scopes = sorted({names.get(prefix, prefix) for each in found for prefix in each.prefixes})
-        can_pause = seen.view.live and not seen.view.write_obstacle
+        sees_all = all(each.reason is not Reason.UNKNOWN_SERVERS for each in found)
+        can_pause = sees_all and seen.view.live and not seen.view.write_obstacle
         pause = f"pause Patroni in {join_words(scopes)}, or " if can_pause else ""
         accept = accepting(scopes, plan.cluster.settings.accept_demotion)
         yield f"To go on without them, {pause}accept a demotion with " + accept

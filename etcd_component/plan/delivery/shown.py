@@ -113,10 +113,10 @@ def unshown(
     if client.delivery and not client.delivery.is_complete:
         text = f"some `hosts` of {client.name} are unknown"
         found.append(_obstacle("", Reason.UNKNOWN_SERVERS, text, "let their resources succeed"))
-    if client.kind == PATRONI:
-        found += _of_keys(client.permission.key, reading)
-        found += _of_members(client, reports, scopes, [*others])
     every = _all_prefixes(client, reports, scopes)
+    if client.kind == PATRONI:
+        found += _of_keys(client.permission.key, reading, every)
+        found += _of_members(client, reports, scopes, [*others])
     return [replace(each, prefixes=each.prefixes or every) for each in found]
 
 
@@ -127,7 +127,7 @@ def without_successor(
     keys = tuple(each.permission.key for each in successors)
     if handover.kind != PATRONI or handover.keys.startswith(keys):
         return []
-    found = [replace(each, prefixes=(handover.keys,)) for each in _of_keys(handover.keys, reading)]
+    found = [*_of_keys(handover.keys, reading)]
     for scope in scopes_of(PATRONI, handover.keys, reading):
         if scope.servers and not scope.prefix.startswith(keys):
             text = f"scope {scope.name} may still use {handover.client}"
@@ -277,7 +277,8 @@ def _restart(client: Client, program: Program) -> str:
 # ---- Patroni's keys
 
 
-def _of_keys(keys: str, reading: Reading) -> Iterator[Obstacle]:
+def _of_keys(keys: str, reading: Reading, known: Sequence[str] = ()) -> Iterator[Obstacle]:
+    """The whole prefix depends on this obstacle, because it may have more scopes than `known`."""
     if reading.error or reading.is_stale:
         fix = "correct what `etcd-cluster status` reports"
     elif _may_hide_scopes(keys, reading):
@@ -285,7 +286,8 @@ def _of_keys(keys: str, reading: Reading) -> Iterator[Obstacle]:
     else:
         return
     text = f"Patroni's keys do not show which servers run ({reading.doubt})"
-    yield _obstacle("", Reason.UNKNOWN_SERVERS, text, fix)
+    obstacle = _obstacle("", Reason.UNKNOWN_SERVERS, text, fix)
+    yield replace(obstacle, prefixes=tuple(sorted({keys, *known})))
 
 
 def _may_hide_scopes(keys: str, reading: Reading) -> bool:

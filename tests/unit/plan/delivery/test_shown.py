@@ -83,6 +83,13 @@ def test_unreadable_keys_prove_neither_the_members_nor_a_pause():
     assert not reasons(running(), client=WIDE, skipped=("/registry/",))
 
 
+def test_one_scope_waives_nothing_for_those_that_the_keys_may_hide():
+    unknown, crowd = [Reason.UNKNOWN_SERVERS], ("/pg/crowd/",)
+    assert reasons(running(), client=WIDE, error="timed out", accepted=["main"]) == unknown
+    assert reasons(running(), served(paused=True), client=WIDE, skipped=crowd) == unknown
+    assert not reasons(running(), client=WIDE, skipped=crowd, accepted=["main", "/pg/"])
+
+
 def test_each_scope_of_a_prefix_counts_by_itself():
     other = served("other", servers=ELSEWHERE)
     assert not reasons(running(), served(), other)
