@@ -17,6 +17,7 @@ from etcd_component.plan.patroni.risk import RESUME
 from etcd_component.plan.pki import trust_change
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.access.hold import lasting_user
 from etcd_component.shared.patroni.scope import Reading
 from etcd_component.shared.protocol.delivery import CERTIFICATE, TRUST, Report, Settings
 
@@ -109,6 +110,16 @@ class Evidence:
         return self._besides(
             [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
         )
+
+    def logins_in_use(self, prefix: str) -> dict[str, str]:
+        """Return the users that a scope's running Patronis are set to, each with one server."""
+        return {
+            lasting_user(program.settings.user): address
+            for reports in self._reports.values()
+            for address, report in reports.items()
+            for program in shown.own_programs([report])
+            if program.is_running and program.prefix == prefix
+        }
 
     def _besides(self, found: Sequence[Obstacle]) -> frozenset[str]:
         delivered = frozenset(each.prefix for each in self._delivered().scopes)

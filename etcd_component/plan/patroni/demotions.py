@@ -152,8 +152,8 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
         common = {
             each: [*connections.risks(plan, commands, is_delivered=each)] for each in (False, True)
         }
-        shown = early_edits.Evidence(stack, plan).with_own_login()
-        users = logins.Logins(plan, seen, commands, shown) if logins.may_change(plan) else None
+        servers = early_edits.Evidence(stack, plan)
+        users = logins.Logins(plan, seen, commands, servers) if logins.may_change(plan) else None
         for scope in seen.live:
             of_users = users.risks(scope) if users else ()
             of_connections = common[bool(coverage.delivering(plan, scope.prefix))]

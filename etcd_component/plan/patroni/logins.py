@@ -19,6 +19,7 @@ from etcd_component.model import ROOT, User, backup, defrag
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage
+from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import (
     COPY_FIRST,
@@ -110,14 +111,11 @@ class Logins:
     """This class compares the users that etcd has with those that it has after the update."""
 
     def __init__(
-        self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands, shown: Collection[str]
+        self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands, servers: Evidence
     ) -> None:
-        """`seen` must have the users and roles.
-
-        The scopes with the `shown` prefixes log in as their clients with `hosts`.
-        """
+        """`seen` must have the users and roles."""
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
-        self._commands, self._shown = commands, shown
+        self._commands, self._servers, self._shown = commands, servers, servers.with_own_login()
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
         self._pending, self._has_begun = _with_pending_password(plan), finishes_edit(plan)
         self._before = _rights(seen.users, seen.roles)
@@ -139,6 +137,8 @@ class Logins:
             yield from self._of_revocations(scope, ())
         elif lost and (not staying or self._was_given_only(scope, lost, staying)):
             yield self._of_last_logins(scope, lost)
+        elif in_use := self._of_login_in_use(scope, lost):
+            yield in_use
         else:
             if lost:
                 condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
@@ -168,6 +168,28 @@ class Logins:
             if any(each.address in hosts for each in delivery.servers):
                 given.add(name)
         return not given.isdisjoint(lost) and given.isdisjoint(staying)
+
+    def _of_login_in_use(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain | None:
+        """Return the risk if a server in `hosts` was seen to use a login that no handover holds."""
+        plan, in_use = self._plan, self._servers.logins_in_use(scope.prefix)
+        # `early_edits` judges which certificates the servers have.
+        ending = {name: loss for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
+        if plan.access.root.changes:
+            ending[ROOT] = _Loss.PASSWORD
+        if not (name := next(filter(in_use.get, ending), "")):
+            return None
+        is_pending = (
+            plan.previous.access.is_root_changing if name == ROOT else name in self._pending
+        )
+        way = "take back this edit, run `pulumi up` until it names no server, and repeat the edit"
+        if name in self._settings.deliveries:
+            way = f"give client {name} its present password and the prefix {self._prefix(scope)}"
+        return Certain(
+            f"Patroni on {in_use[name]} logs in as {name}, and {_causes({name: ending[name]})}",
+            self._repair(scope),
+            way,
+            self._has_begun or is_pending,
+        )
 
     def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
         if coverage.delivering(self._plan, scope.prefix):
