@@ -1,9 +1,8 @@
 """A review's look at the servers of clients with `hosts`, which changes nothing there."""
 
-import contextlib
 import threading
 import time
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
@@ -13,7 +12,8 @@ from etcd_component.plan.delivery import early_edits, endings
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
-from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.io.parallel import MOST_AT_ONCE, for_each
+from etcd_component.shared.operations.operations import CURES
 from etcd_component.shared.protocol.delivery import LOOK, Report, Request
 from etcd_component.status.collect.visit import visit
 
@@ -27,7 +27,7 @@ def observed(stack: StackPlan) -> Seen:
     if stack.configuration.unknown:
         return {}
     look = _Look(filter(early_edits.needs_look, stack.clusters), tries_login=True)
-    look.run()
+    for_each(look.visit, look.servers)
     return look.seen
 
 
@@ -36,22 +36,36 @@ class PreviewLook:
 
     def __init__(self, stack: StackPlan) -> None:
         """Start to look."""
-        known = stack.observed.servers
-        plans = (p for p in stack.clusters if endings.may_wait(p) and p.cluster.name not in known)
+        plans = (
+            each
+            for each in stack.clusters
+            if endings.may_wait(each)
+            and each.cluster.name not in stack.observed.servers
+            and not any(asked.operation in CURES for asked in each.operations)
+        )
         self._look = _Look(() if stack.configuration.unknown else plans, tries_login=False)
         self._deadline = time.monotonic() + _PREVIEW_SECONDS
-        self._thread = threading.Thread(target=self._run, daemon=True)
-        self._thread.start()
+        self._waiting = deque(self._look.servers)
+        # Python waits for the threads of a pool before it exits, and so for a server that hangs.
+        count = min(len(self._waiting), MOST_AT_ONCE)
+        self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(count)]
+        for thread in self._threads:
+            thread.start()
 
     def seen(self) -> Seen:
         """Return the reports when all servers have answered, or the time is over."""
-        self._thread.join(max(self._deadline - time.monotonic(), 0))
+        for thread in self._threads:
+            thread.join(max(self._deadline - time.monotonic(), 0))
+        self._waiting.clear()
         return self._look.seen
 
     def _run(self) -> None:
-        # No thread can be started any more once a failed preview ends.
-        with contextlib.suppress(RuntimeError):
-            self._look.run()
+        while True:
+            try:
+                server = self._waiting.popleft()
+            except IndexError:
+                return
+            self._look.visit(server)
 
 
 class _Look:
@@ -64,8 +78,9 @@ class _Look:
             for client in plan.delivery.clients:
                 self._add(plan, client, tries_login=tries_login)
 
-    def run(self) -> None:
-        for_each(self._visit, self._requests)
+    @property
+    def servers(self) -> list[Node]:
+        return [*self._requests]
 
     def _add(self, plan: ClusterPlan, client: Client, *, tries_login: bool) -> None:
         assert client.delivery
@@ -82,7 +97,7 @@ class _Look:
             reports[server.address] = Report(client.name, "timed out", has_answered=False)
             self._requests[server].append(wanted)
 
-    def _visit(self, server: Node) -> None:
+    def visit(self, server: Node) -> None:
         requests = self._requests[server]
         for asked, report in zip(requests, visit(server.login, requests), strict=True):
             self.seen[asked.cluster][asked.client][server.address] = report

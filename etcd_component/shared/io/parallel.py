@@ -10,12 +10,12 @@ if TYPE_CHECKING:
 
 _In = TypeVar("_In")
 _Out = TypeVar("_Out")
-_MOST = 8
+MOST_AT_ONCE = 8
 """Also for logins: sshd drops some when ten are not authenticated yet (MaxStartups)."""
 
 
 def for_each(function: Callable[[_In], _Out], items: Iterable[_In]) -> list[_Out]:
     """The results of the function for all items, in order. Raises its first exception."""
     listed = list(items)
-    with ThreadPoolExecutor(min(len(listed), _MOST) or 1) as pool:
+    with ThreadPoolExecutor(min(len(listed), MOST_AT_ONCE) or 1) as pool:
         return list(pool.map(function, listed))

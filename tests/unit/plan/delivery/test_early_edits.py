@@ -1,6 +1,8 @@
 """The review of a cluster whose clients have `hosts`: what it refuses, lifts and says."""
 
 import re
+import subprocess
+import sys
 from copy import deepcopy
 from dataclasses import replace
 from functools import cache
@@ -8,7 +10,7 @@ from functools import cache
 import pytest
 
 from dev.authority import Authority
-from etcd_component.model import Permission, Restore
+from etcd_component.model import Permission, Restore, User
 from etcd_component.observe import client_servers
 from etcd_component.plan.checks import Stage, checked
 from etcd_component.plan.delivery import early_edits
@@ -16,15 +18,26 @@ from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries
 from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import Reading
-from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST
+from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
 from etcd_component.state.last_update import parse
 from tests.unit.checking import having_seen
 from tests.unit.client_reports import DOWN, FIRST, GOOD, HOSTED, SECOND, SERVERS, running, served
-from tests.unit.demotions import CERTAIN, HARMLESS, PG, planned, said, scope, used, verdict
+from tests.unit.demotions import (
+    CERTAIN,
+    HARMLESS,
+    PG,
+    POSSIBLE,
+    planned,
+    said,
+    scope,
+    used,
+    verdict,
+)
 from tests.unit.exported import with_client_certificates
 from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
 from tests.unit.half_done import exported
 from tests.unit.models import with_all
+from tests.unit.source_code import PACKAGE
 
 BOTH, SIGNED = ({"ca_trusted": (1, 2), "ca_signing": number} for number in (1, 2))
 REMOVED = {"ca_trusted": (2,)}
@@ -53,7 +66,8 @@ def _export(clients, settings):
 
 def review(after, *scopes, second=None, clients=(HOSTED,), **before):
     previous = parse(_export(clients, tuple(before.items())))
-    stack = planned(used(clients=clients), after, *(scopes or [served()]), previous=previous)
+    in_etcd = used(clients=clients, users=before.get("users", ()))
+    stack = planned(in_etcd, after, *(scopes or [served()]), previous=previous)
     if not early_edits.needs_look(*stack.clusters) and second is None:
         return stack
     reports = {FIRST: running("db1", READY), SECOND: second or running("db2", READY)}
@@ -211,6 +225,34 @@ def test_a_shown_scope_does_not_log_in_as_root():
     assert "etcd-cluster status" in said(review(after, second=DOWN))
 
 
+def test_a_login_that_a_running_patroni_is_seen_to_use_does_not_end():
+    def using(user, **fields):
+        return running(settings=replace(GOOD, user=user, differs=(USER, PASSWORD)), **fields)
+
+    former = User("former", ("pg",))
+    for user, after in (
+        ("root", hosted(users=(former,), root_password=None, root_password_generation=2)),
+        ("former", hosted(users=(replace(former, password_generation=2),))),
+        ("former", hosted()),
+    ):
+        stack = review(after, second=using(user), users=(former,))
+        assert verdict(stack) == CERTAIN
+        assert f"Patroni on {SECOND} logs in as {user}" in said(stack)
+        assert "until it names no server" in said(stack)
+        for second in (using("another"), using(user, is_running=False)):
+            assert verdict(review(after, second=second, users=(former,))) == POSSIBLE
+
+
+def test_a_pause_is_not_offered_for_scopes_that_the_keys_may_hide():
+    wide = replace(HOSTED, permission=Permission("readwrite", "prefix", "/pg/"))
+    stack = review(used(clients=(wide,), revoked=("1f",)), clients=(wide,))
+    seen = stack.observed.patroni["etcd"]
+    crowded = replace(seen, reading=replace(seen.reading, skipped=("/pg/crowd/",)))
+    text = refusal(having_seen(stack, patroni={"etcd": crowded}))
+    assert '"/pg/"' in text
+    assert "pause" not in text
+
+
 def test_a_delivery_lifts_no_refusal_about_addresses():
     stack = review(with_all(hosted(), client_port=2389), second=running())
     assert "none of the endpoints stays" in refusal(stack)
@@ -250,6 +292,27 @@ def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch)
     text = deliveries.catching_up(*stack.clusters, client_servers.PreviewLook(stack).seen()["etcd"])
     assert FIRST not in text
     assert f"to correct /p.yml; Patroni is reloaded on {SECOND}, which also applies" in text
+
+
+def test_the_preview_of_a_cure_looks_at_no_server(monkeypatch):
+    monkeypatch.setattr(client_servers, "visit", lambda *_: [DOWN])
+    assert client_servers.PreviewLook(review(hosted())).seen()
+    assert not client_servers.PreviewLook(review(hosted(quota_bytes=1 << 36))).seen()
+
+
+def test_a_preview_ends_although_a_server_hangs():
+    program = """
+import threading
+from etcd_component.observe import client_servers
+from tests.unit.client_reports import HOSTED
+from tests.unit.demotions import planned, used
+
+asked = threading.Event()
+client_servers.visit = lambda *_: asked.set() or threading.Event().wait()
+client_servers.PreviewLook(planned(used(1), used(1, clients=(HOSTED,))))
+assert asked.wait(60)
+"""
+    subprocess.run([sys.executable, "-c", program], cwd=PACKAGE.parent, check=True, timeout=120)
 
 
 @pytest.mark.parametrize("report", [DOWN, replace(DOWN, has_answered=True)])
