@@ -23,6 +23,7 @@ from etcd_component.plan.delivery.types import Handovers
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
+from etcd_component.resources.delivery.courier import Place
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, primaries
@@ -151,12 +152,15 @@ class Deliveries:
 
     async def _catch_up(self, first: Procedure, servers: Awaitable[_Servers]) -> None:
         """Give the servers that were not known in time the login that the outputs have."""
-        late = {}
-        for name, delivery in (await servers).items():
-            reports = first.courier.reports_of(name)
-            served = {address for address, each in reports.items() if each.has_answered}
-            missing = (each for each in delivery.servers if each.address not in served)
-            late[name] = replace(delivery, servers=tuple(missing))
+        deliveries = await servers
+        served = {place for place, each in first.courier.reports.items() if each.has_answered}
+        places = {Place(name, e.address) for name, d in deliveries.items() for e in d.servers}
+        # A visit must name all clients of its server.
+        missing = {each.address for each in places - served}
+        late = {
+            name: replace(each, servers=tuple(s for s in each.servers if s.address in missing))
+            for name, each in deliveries.items()
+        }
         bundles = {
             name: replace(each, password=held.passwords[0])
             for name, each in first.goal.bundles.items()

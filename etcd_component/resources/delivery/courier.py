@@ -59,12 +59,19 @@ class Courier:
     """The visits of one update. A server that does not answer once is not visited again."""
 
     def __init__(
-        self, visit: Visit, read: Callable[[], Reading], accepted: Collection[str]
+        self,
+        visit: Visit,
+        read: Callable[[], Reading],
+        accepted: Collection[str],
+        everybody: Iterable[Parcel],
     ) -> None:
-        """Take the ways to a server and to Patroni's keys, and `etcd_accept_demotion`."""
+        """Take the ways to a server and to Patroni's keys, `etcd_accept_demotion`, all clients."""
         self._visit, self._read, self._accepted = visit, read, accepted
         self._silent: dict[Login, str] = {}
-        self._residents: dict[Login, dict[str, Parcel]] = defaultdict(dict)
+        self._residents: dict[object, dict[str, Parcel]] = defaultdict(dict)
+        for stop in _stops(everybody):
+            for key in stop.server.machine_keys:
+                self._residents[key][stop.parcel.client.name] = stop.parcel
         self.reports: dict[Place, Report] = {}
         """The latest of each."""
         self.written: set[Place] = set()
@@ -124,14 +131,14 @@ class Courier:
         by_login: dict[Login, list[_Stop]] = defaultdict(list)
         for stop in stops:
             by_login[stop.server.login].append(stop)
-            self._residents[stop.server.login][stop.parcel.client.name] = stop.parcel
 
         def ask(login: Login) -> Sequence[Report]:
             requests = [_request(stop.parcel, mode) for stop in by_login[login]]
             if login in self._silent:
                 return [Report(r.client, self._silent[login], has_answered=False) for r in requests]
             # The guest would take a client that it is not asked about for a former name of another.
-            residents = self._residents[login]
+            keys = by_login[login][0].server.machine_keys
+            residents = {name: each for key in keys for name, each in self._residents[key].items()}
             others = sorted(residents.keys() - {each.client for each in requests})
             looks = [_request(residents[name], LOOK) for name in others]
             return self._visit(login, [*requests, *looks])[: len(requests)]

@@ -67,7 +67,6 @@ class Procedure:
     def __init__(self, goal: Goal, site: Site) -> None:
         """Prepare it, without a connection."""
         self.goal, self.site = goal, site
-        self.courier = Courier(site.visit, site.read_scopes, goal.accept_demotion)
         self.finished: list[Handover] = []
         self.obstacles: dict[str, list[Obstacle]] = {}
         """Why a handover stays open, by its client."""
@@ -76,6 +75,8 @@ class Procedure:
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
         """The password that each held user is known to have; empty if it is none of ours."""
+        everybody = map(self._parcel, goal.plan.clients)
+        self.courier = Courier(site.visit, site.read_scopes, goal.accept_demotion, everybody)
 
     def run(self) -> None:
         """Deliver, and finish each handover whose successor is shown."""

@@ -5,11 +5,9 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Delivery
-from etcd_component.plan.delivery.shown import Successor
 from etcd_component.resources.delivery import closing_lines
-from etcd_component.resources.delivery.courier import Courier, Parcel
-from etcd_component.shared.patroni.scope import Reading
-from etcd_component.shared.protocol.delivery import LOOK, WRITE, Report
+from etcd_component.resources.delivery.procedure import Procedure
+from etcd_component.shared.protocol.delivery import Report
 from tests.unit.simulated_servers import (
     HOSTS,
     MAIN,
@@ -196,15 +194,20 @@ def test_a_password_that_was_set_without_an_answer_is_delivered():
     assert_finished(world, world.update(PASSWORD, password="new"), "main", "new")
 
 
-def test_each_visit_names_all_clients_of_the_server():
-    asked, bundle = [], World().update().goal.bundles["main"]
+@pytest.mark.parametrize("user", ["root", "another"])
+@pytest.mark.parametrize("failing", [set(), {"outdated"}])
+def test_each_visit_names_all_clients_of_the_server(user, failing):
+    world, asked = World(), []
+    goal = World().update(PASSWORD, password="new").goal
+    servers = HOSTS.with_each_server(lambda it: replace(it, login=replace(it.login, user=user)))
+    clients = MAIN, replace(MAIN, name="other", delivery=servers)
+    bundles = dict.fromkeys(("main", "other"), goal.bundles["main"])
 
     def visit(_, requests):
-        asked.append([(each.client, each.mode) for each in requests])
+        asked.append(sorted(each.client for each in requests))
         return [Report(each.client) for each in requests]
 
-    courier = Courier(visit, Reading, ())
-    parcels = [Parcel(replace(MAIN, name=name), bundle, (), Successor(0)) for name in "ab"]
-    courier.deliver(parcels)
-    courier.deliver(parcels[1:])
-    assert asked[-1] == [("b", WRITE), ("a", LOOK)]
+    world.failing, world.visit = failing, visit
+    goal = replace(goal, plan=replace(goal.plan, clients=clients), bundles=bundles)
+    Procedure(goal, world.site).run()
+    assert {*map(tuple, asked)} == {("main", "other")}
