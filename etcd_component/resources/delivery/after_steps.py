@@ -135,7 +135,11 @@ class Deliveries:
         await asyncio.wait([servers], timeout=_OUTPUTS_SECONDS if may_be_circular else None)
         is_resolved = servers.done()
         # Until then, the servers of the last update stand for those that use the old password.
-        recorded = {name: replace(d, is_complete=bool(d.servers)) for name, d in declared.items()}
+        known = {n for n, d in self._context.plan.previous.deliveries.items() if d.is_complete}
+        recorded = {
+            name: replace(each, is_complete=each.is_complete or name in known)
+            for name, each in declared.items()
+        }
         procedure = Procedure(
             _with_servers(goal, servers.result() if is_resolved else recorded), site
         )

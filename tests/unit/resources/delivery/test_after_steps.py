@@ -12,6 +12,7 @@ from etcd_component.model import Delivery
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.servers import Servers
+from etcd_component.shared.patroni.scope import Reading
 from etcd_component.state.last_update import parse
 from tests.unit.exported import export, record_of
 from tests.unit.recording import cluster, node, record, recorded
@@ -111,8 +112,10 @@ def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world):
     assert endpoints == {model(1).endpoints}
 
 
-def test_a_server_may_wait_for_the_password_that_changes(world, monkeypatch):
-    late, passwords, accepted = "10.10.20.12", [], after_steps.Deliveries.accepted
+@pytest.fixture
+def resolve_late(monkeypatch):
+    """Let `hosts` resolve to the deliveries in this dict, once the passwords are known."""
+    deliveries, passwords, accepted = {}, [], after_steps.Deliveries.accepted
 
     def noting(*arguments):
         passwords.append(accepted(*arguments))
@@ -122,12 +125,33 @@ def test_a_server_may_wait_for_the_password_that_changes(world, monkeypatch):
         while not passwords:
             await asyncio.sleep(0)
         await pulumi.Output.all(*passwords).future()
-        world.machines[late] = Machine()
-        return {"main": Delivery((*HOSTS.servers, node(late)))}
+        return deliveries
 
-    monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
-    monkeypatch.setattr(after_steps.Deliveries, "accepted", noting)
-    monkeypatch.setattr(Servers, "resolved", resolved)
+    def install(**by_client):
+        deliveries.update(by_client)
+        monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
+        monkeypatch.setattr(after_steps.Deliveries, "accepted", noting)
+        monkeypatch.setattr(Servers, "resolved", resolved)
+
+    return install
+
+
+def test_a_server_may_wait_for_the_password_that_changes(world, resolve_late):
+    late, read = "10.10.20.12", world.read()
+    world.machines[late], world.read = Machine(), lambda: read
+    resolve_late(main=Delivery((*HOSTS.servers, node(late))))
     made = update(model(password="new", delivery=replace(HOSTS, is_complete=False)))
     assert (password_in(made), world.logins, world.warnings) == ("new", {("main", "new")}, [])
     assert late in world.visits
+
+
+def test_a_password_waits_for_outputs_that_no_update_has_resolved(world, resolve_late, monkeypatch):
+    by_hand = model(delivery=None)
+    with monkeypatch.context() as mocked:
+        mocked.setattr(after_steps.sdk, "is_mocked", lambda: True)
+        recorded(by_hand)
+    world.read = Reading
+    resolve_late(main=HOSTS)
+    partial = Delivery(HOSTS.servers[:1], is_complete=False)
+    made = update(model(password="new", delivery=partial), by_hand)
+    assert (password_in(made), world.gaps) == ("old", [])
