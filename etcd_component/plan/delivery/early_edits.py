@@ -104,12 +104,12 @@ class Evidence:
 
     def with_own_login(self) -> frozenset[str]:
         """Return the prefixes of the scopes that are shown to log in as a client with `hosts`."""
-        if not self._reports:
-            return frozenset()
-        clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
-        return self._besides(
-            [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
-        )
+        return self._besides(self._without_own_login()) if self._reports else frozenset()
+
+    def unshown_logins(self, prefix: str) -> tuple[str, ...]:
+        """Return why servers of a scope are not shown to log in as a client with `hosts`."""
+        found = self._without_own_login() if self._reports else ()
+        return tuple(dict.fromkeys(str(each) for each in found if prefix in each.prefixes))
 
     def logins_in_use(self, prefix: str) -> dict[str, str]:
         """Return the users that a scope's running Patronis are set to, each with one server."""
@@ -120,6 +120,10 @@ class Evidence:
             for program in shown.own_programs([report])
             if program.is_running and program.prefix == prefix
         }
+
+    def _without_own_login(self) -> list[Obstacle]:
+        clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
+        return [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
 
     def _besides(self, found: Sequence[Obstacle]) -> frozenset[str]:
         delivered = frozenset(each.prefix for each in self._delivered().scopes)

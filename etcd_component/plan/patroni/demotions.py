@@ -67,8 +67,13 @@ def certain(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to cut off a live scope, unless it is paused or its demotion is accepted."""
     for plan in stack.clusters:
         for risk, scopes in _risks(stack, plan).items():
-            if isinstance(risk, Certain) and (exposed := _exposed(plan, risk, scopes)):
-                yield _refusal(plan, Instructions(stack, plan), risk, exposed)
+            if not (exposed := _exposed(plan, scopes)):
+                continue
+            if isinstance(risk, Certain):
+                if not risk.has_begun:
+                    yield _refusal(plan, Instructions(stack, plan), risk, exposed)
+            elif risk.unshown:
+                yield _too_early(plan, risk, exposed)
 
 
 def by_deletion(stack: StackPlan) -> Iterator[Problem]:
@@ -162,13 +167,9 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     return found
 
 
-def _exposed(plan: ClusterPlan, risk: Certain, scopes: Sequence[Scope]) -> list[Scope]:
+def _exposed(plan: ClusterPlan, scopes: Sequence[Scope]) -> list[Scope]:
     accepted = plan.cluster.settings.accept_demotion
-    return [
-        each
-        for each in scopes
-        if not (risk.has_begun or each.stays_paused or is_accepted(each.prefix, accepted))
-    ]
+    return [e for e in scopes if not (e.stays_paused or is_accepted(e.prefix, accepted))]
 
 
 def _refusal(
@@ -177,10 +178,18 @@ def _refusal(
     lines = steps.ways_around(risk, scopes)
     if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
         lines.append(f"The pause has not reached {some_of(late, _MOST_NAMES)} yet")
-    lines += without_edit(plan)
+    return _refused(plan, scopes, f"{_demotes(scopes)}, because " + risk.cause, lines)
+
+
+def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
+    way = "Take back this edit, run `pulumi up` until it names no server, and repeat the edit"
+    lines = ["these are not shown to use another login:\n  " + join(_NEXT_LINE, risk.unshown), way]
+    return _refused(plan, scopes, f"{_demotes(scopes)} if " + risk.condition, lines)
+
+
+def _refused(plan: ClusterPlan, scopes: Sequence[Scope], text: str, ways: Sequence[str]) -> Problem:
     accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
-    lines.append("To accept the demotion, set " + accept)
-    text = f"{_demotes(scopes)}, because " + risk.cause
+    lines = [*ways, *without_edit(plan), "To accept the demotion, set " + accept]
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 

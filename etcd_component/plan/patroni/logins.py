@@ -8,6 +8,7 @@ What a handover holds is not lost, because it ends only when the servers do with
 import itertools
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
 from enum import Enum
 from functools import cached_property
 
@@ -142,9 +143,10 @@ class Logins:
         else:
             if lost:
                 condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
-                yield self._unless_it_uses(
+                risk = self._unless_it_uses(
                     staying, scope, condition + self._other_prefixes(scope, lost)
                 )
+                yield replace(risk, unshown=self._unshown(scope, lost))
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
@@ -190,6 +192,13 @@ class Logins:
             way,
             self._has_begun or is_pending,
         )
+
+    def _unshown(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
+        """Return why the servers in `hosts` may still use a login that this update would end."""
+        ending = {name for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
+        if self._has_begun or ending <= self._pending:
+            return ()
+        return self._servers.unshown_logins(scope.prefix)
 
     def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
         if coverage.delivering(self._plan, scope.prefix):

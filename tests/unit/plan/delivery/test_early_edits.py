@@ -240,7 +240,25 @@ def test_a_login_that_a_running_patroni_is_seen_to_use_does_not_end():
         assert f"Patroni on {SECOND} logs in as {user}" in said(stack)
         assert "until it names no server" in said(stack)
         for second in (using("another"), using(user, is_running=False)):
-            assert verdict(review(after, second=second, users=(former,))) == POSSIBLE
+            other = review(after, second=second, users=(former,))
+            assert f"Patroni on {SECOND} logs in as" not in said(other)
+            assert verdict(other) == (POSSIBLE if user == "root" else CERTAIN)
+
+
+@pytest.mark.parametrize("second", [DOWN, running(has_loaded_login=False)])
+def test_a_former_user_stays_until_each_server_is_shown_to_do_without_it(second):
+    users = (User("former", ("pg",)),)
+    text = refusal(review(hosted(), second=second, users=users))
+    assert "if it logs in as former" in text
+    assert SECOND in text
+    assert FIRST not in text
+    assert not refusal(review(hosted(users=users), second=second, users=users))
+    assert not said(review(hosted(), users=users))
+    for waived in (
+        review(hosted(), served(paused=True), second=second, users=users),
+        review(hosted(accept_demotion=("main",)), second=second, users=users),
+    ):
+        assert verdict(waived) == POSSIBLE
 
 
 def test_a_pause_is_not_offered_for_scopes_that_the_keys_may_hide():
