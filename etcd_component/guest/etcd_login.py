@@ -55,12 +55,18 @@ def read(account: Account, access: Access, keys: Sequence[str]) -> list[str | No
     return _ask(account, access, lambda call: [value(call, key) for key in keys]) or []
 
 
-def cluster_id(account: Account, access: Access) -> str:
-    """Return the ID of the cluster at the endpoints; empty if none tells it."""
-    with contextlib.suppress(errors.ApiError):
-        answer = _ask(account, access, lambda call: call("cluster/member/list", {})) or {}
-        return str(answer.get("header", {}).get("cluster_id", ""))
-    return ""
+def cluster_ids(account: Account, access: Access) -> set[str]:
+    """Return the IDs of the clusters at those endpoints that tell it."""
+
+    def cluster_id(url: str) -> str:
+        with contextlib.suppress(errors.ApiError):
+            one = access._replace(urls=(url,))
+            answer = _ask(account, one, lambda call: call("cluster/member/list", {})) or {}
+            return str(answer.get("header", {}).get("cluster_id", ""))
+        return ""
+
+    with accounts.acting_as(account):
+        return {*for_each(cluster_id, access.urls)} - {""}
 
 
 def answers_without_tls(access: Access) -> bool:

@@ -57,16 +57,19 @@ def other_dcs(request: Request, found: Configuration) -> str:
 
 
 def leads_to_us(request: Request, account: Account, access: Access) -> bool | None:
-    """Return whether endpoints are those of our cluster; None if they do not tell."""
-    if {*access.endpoints} & {*request.endpoints}:
-        return True
-    if etcd_login.answers_without_tls(access):
+    """Return whether endpoints are those of our cluster; None if they do not tell.
+
+    One of our members may have the address of a former member of another etcd, so the other
+    endpoints are asked first.
+    """
+    others = access._replace(urls=tuple(url for url in access.urls if url not in urls(request)))
+    if etcd_login.answers_without_tls(others):
         return False
-    if theirs := etcd_login.cluster_id(account, access):
+    if theirs := etcd_login.cluster_ids(account, others):
         with _requested(request) as ours:
-            own_id = etcd_login.cluster_id(accounts.own(), ours)
-        return theirs == own_id if own_id else None
-    return None
+            if own := etcd_login.cluster_ids(accounts.own(), ours):
+                return theirs <= own
+    return True if {*access.endpoints} & {*request.endpoints} else None
 
 
 def _was_here(request: Request, found: Configuration) -> bool:

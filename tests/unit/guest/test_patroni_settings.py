@@ -295,3 +295,19 @@ def test_a_failing_member_is_asked_once(server, etcd, tmp_path, monkeypatch):
         server.start()
         connected(server.visit(bundle, LOOK))
     assert failing.calls == len(["login", "rights"])
+
+
+def test_one_reused_address_does_not_make_another_etcd_ours(server, etcd, tmp_path):
+    with Etcd(tmp_path) as other:
+        file = server.one_file(replace(other.bundle(), endpoints=(etcd.endpoint, other.endpoint)))
+        server.start()
+        before = server.snapshot()
+        assert "uses another etcd" in server.visit(etcd.bundle(), config=file).programs[0].problem
+        assert before.items() <= server.snapshot().items()
+
+
+def test_a_removed_member_among_the_endpoints_is_replaced(server, etcd, tmp_path):
+    with Etcd(tmp_path) as gone:
+        file = server.one_file(replace(etcd.bundle(), endpoints=(gone.endpoint, etcd.endpoint)))
+    etcd.logins.clear()
+    connected(server.visit(etcd.bundle(), config=file))
