@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import os
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -73,6 +75,22 @@ class Configuration(NamedTuple):
             "yes",
             "1",
         }
+
+    @property
+    def cache(self) -> Path:
+        """Patroni's copy of the settings in its DCS."""
+        return self.directory("postgresql", "data_dir") / "patroni.dynamic.json"
+
+    @property
+    def former_uid(self) -> int | None:
+        """The user as which Patroni has run; None if it has never had a DCS."""
+        with contextlib.suppress(OSError):
+            return self.cache.lstat().st_uid
+        return None
+
+    def directory(self, part: str, key: str) -> Path:
+        """Return the directory that a setting names; the null device if it is not set."""
+        return self.installation.directory / str(section(self.values, part).get(key) or os.devnull)
 
 
 def prefix(values: Mapping[str, Any]) -> str:

@@ -41,7 +41,7 @@ def other_dcs(request: Request, found: Configuration) -> str:
     installation = found.installation
     if found.dcs not in {"", ETCD3}:
         return f"{installation.title} has the DCS `{found.dcs}`, and was left alone. {_MIGRATE}"
-    if not (found.dcs or installation.process):
+    if not (found.dcs or installation.process) and found.former_uid is None:
         return ""
     is_ours = leads_to_us(request, installation.account, found.access)
     if is_ours or (is_ours is None and _was_here(request, found)):
@@ -81,6 +81,11 @@ def _was_here(request: Request, found: Configuration) -> bool:
     is_running = found.is_patroni and found.installation.process
     if is_running and _has_key(request, f"{keys}members/{found.name}"):
         return True
+    if found.former_uid is not None:
+        if not _has_key(request, f"{keys}initialize"):
+            return False  # Its database belongs to a scope that this cluster does not have.
+        if not (found.dcs or is_running):
+            return True  # The delivered files were deleted.
     if found.access.password:
         with contextlib.suppress(errors.ApiError):
             etcd_login.log_in(

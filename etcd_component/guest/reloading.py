@@ -20,7 +20,6 @@ from pathlib import Path
 from etcd_component.guest import accounts, configuration, file_events, memory, processes, systemd
 from etcd_component.guest.configuration import Configuration
 from etcd_component.guest.processes import Process
-from etcd_component.guest.yaml_edit import section
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import RELOAD_SECONDS
@@ -50,7 +49,7 @@ def reload(found: Configuration, process: Process) -> None:
     times, paths = memory.change_times(found), memory.recall(found, process).paths
     if obstacle := _obstacle(found, process):
         raise Refusal(f"{title} was not reloaded, because {obstacle}")
-    log = _directory(found, "log", "dir") / "patroni.log"
+    log = found.directory("log", "dir") / "patroni.log"
     logged, since, seconds = files.size_of(log), time.time(), _seconds(found)
     steps = _steps(found)
     with file_events.watching(steps) as wait:
@@ -72,7 +71,7 @@ def _obstacle(found: Configuration, process: Process) -> str:
     if not process.catches_hangup:
         return "it is just starting, and the signal would end it. Fix: update again"
     for key in ("data_dir", "config_dir"):
-        directory = _directory(found, "postgresql", key)
+        directory = found.directory("postgresql", key)
         if directory.is_dir() and shutil.disk_usage(directory).free < _FREE_BYTES:
             return (
                 f"the disk of {directory} is full, and a reload rewrites postgresql.conf."
@@ -112,7 +111,7 @@ def _is_rejected(found: Configuration, process: Process) -> bool:
 
 def _steps(found: Configuration) -> list[Path]:
     """Return the files that Patroni, `pg_ctl` and a running PostgreSQL open for a reload."""
-    data = _directory(found, "postgresql", "data_dir")
+    data = found.directory("postgresql", "data_dir")
     pid = accounts.read_as(found.installation.account, data / "postmaster.pid").partition("\n")[0]
     is_up = pid.isdigit() and processes.find(int(pid))
     of_postgres = (data / "postmaster.pid", data / "postgresql.auto.conf") if is_up else ()
@@ -121,13 +120,8 @@ def _steps(found: Configuration) -> list[Path]:
 
 def _seconds(found: Configuration) -> float:
     """Return how long a cycle of Patroni may take, with its sleep."""
-    cache = _directory(found, "postgresql", "data_dir") / "patroni.dynamic.json"
-    ttl = str(json_object(accounts.read_as(found.installation.account, cache)).get("ttl"))
+    ttl = str(json_object(accounts.read_as(found.installation.account, found.cache)).get("ttl"))
     return min(int(ttl) if ttl.isdigit() else 30, RELOAD_SECONDS)
-
-
-def _directory(found: Configuration, part: str, key: str) -> Path:
-    return found.installation.directory / str(section(found.values, part).get(key) or os.devnull)
 
 
 def _appended(process: Process, log: Path, size: int) -> str:

@@ -311,3 +311,18 @@ def test_a_removed_member_among_the_endpoints_is_replaced(server, etcd, tmp_path
         file = server.one_file(replace(etcd.bundle(), endpoints=(gone.endpoint, etcd.endpoint)))
     etcd.logins.clear()
     connected(server.visit(etcd.bundle(), config=file))
+
+
+@pytest.mark.parametrize("has_section", [False, True])
+def test_a_stopped_patroni_with_data_joins_only_its_own_scope(server, etcd, tmp_path, has_section):
+    """Its DCS is set by a start script, or is down and has the same CA and login as ours."""
+    with Etcd(tmp_path) as down:
+        section = server.copy(replace(etcd.bundle(), endpoints=(down.endpoint,)))
+    data = server.write("data/patroni.dynamic.json", "{}").parent
+    own = f"{OWN}  data_dir: {data}\n"
+    text = own + (section if has_section else "namespace: pg\nscope: main\n")
+    server.install(file := server.write("patroni.yml", text))
+    assert "nothing shows" in server.visit(etcd.bundle(), config=file).programs[0].problem
+    assert file.read_text() == text
+    etcd.keys["/pg/main/initialize"] = "7"
+    connected(server.visit(etcd.bundle(), config=file))
