@@ -149,7 +149,8 @@ def _edit(request: Request, found: Configuration, own: Path | None, new: str) ->
     text = texts.with_settings(f"{request.kind}.yml", before.text, new, path)
     if text == before.text and not before.mode & _NOT_OWNER:
         return None
-    return Edit(path, before, File(text, account.uid, account.gid, label=before.label))
+    owner = account if account.uid else before
+    return Edit(path, before, File(text, owner.uid, owner.gid, label=before.label))
 
 
 def kept_copy(path: Path) -> Path:

@@ -107,9 +107,10 @@ def read(installation: Installation) -> Configuration:
         with accounts.acting_as(installation.account):
             texts = {path: accounts.read(path) for path in _files(installation.config)}
     except OSError as error:
+        other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
         raise Refusal(
             f"{installation.account.name} cannot read {error.filename} ({error.strerror})."
-            " Fix: correct its owner or mode"
+            f" Fix: correct its owner or mode{other}"
         ) from None
     return evaluated(installation, texts)
 

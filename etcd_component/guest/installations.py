@@ -28,6 +28,8 @@ class Installation(NamedTuple):
     process: Process | None = None
     config: Path | None = None
     """The file or directory that it is given."""
+    is_user_assumed: bool = False
+    """Whether `account` is only the usual one, because no process or unit names Patroni's."""
 
     @property
     def environment(self) -> dict[str, str]:
@@ -63,6 +65,10 @@ def usual_owner(request: Request) -> str:
     return request.owner or ("postgres" if request.kind == PATRONI else "root")
 
 
+def _usual_account(request: Request) -> Account:
+    return accounts.find(usual_owner(request)) or accounts.own()
+
+
 def find(request: Request) -> list[Installation]:
     """Return all of the client's kind, whatever their scope. Raises Refusal."""
     named = [request.unit] if request.unit else []
@@ -76,7 +82,7 @@ def find(request: Request) -> list[Installation]:
     for stopped in _stopped(request, [unit for unit in units if not _has_process(unit, running)]):
         if not any(_covers(each, stopped) for each in found):
             found.append(stopped)
-    return found or _without_unit(request)
+    return found + _without_unit(request, found)
 
 
 def _debian_units(request: Request) -> list[str]:
@@ -118,23 +124,28 @@ def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
             yield found
 
 
-def _without_unit(request: Request) -> list[Installation]:
+def _without_unit(request: Request, found: Sequence[Installation]) -> list[Installation]:
     """Return a stopped Patroni that only its files give away."""
-    if processes.running(request.kind, in_container=True):
-        return []  # Paths of this machine mean nothing there.
-    account = accounts.find(usual_owner(request)) or accounts.own()
-    if request.config and Path(request.config).exists():
-        return [Installation(PATRONI, account, config=Path(request.config))]
     is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
-    if request.kind == PATRONI and is_linked:
-        return [Installation(PATRONI, account, config=ETC / PATRONI)]
-    return []
+    if request.config and Path(request.config).exists():
+        config = Path(request.config)
+    elif request.kind == PATRONI and is_linked and not found:
+        config = ETC / PATRONI
+    else:
+        return []
+    stopped = Installation(PATRONI, _usual_account(request), config=config, is_user_assumed=True)
+    if any(_covers(each, stopped) for each in found):
+        return []
+    # The paths of this machine mean nothing in a container.
+    return [] if processes.running(PATRONI, in_container=True) else [stopped]
 
 
 def _covers(one: Installation, other: Installation) -> bool:
     if not (one.config and other.config):
         return False
-    return any(safe_files.is_same(one.config, path) for path in (other.config, other.config.parent))
+    return safe_files.is_same(one.config, other.config.parent) or any(
+        safe_files.is_same(path, other.config) for path in (one.config, *one.config.glob("*.y*ml"))
+    )
 
 
 def _installation(request: Request, unit: Unit | None, process: Process | None) -> Installation:
@@ -147,6 +158,10 @@ def _installation(request: Request, unit: Unit | None, process: Process | None) 
     else:
         path = _flags(words).get("config") or start.environment.get("VIP_CONFIG", "")
     config = Path("/", start.directory, path) if path else None
+    if request.kind == PATRONI and not process and account and not account.uid:
+        # PostgreSQL does not run as root, so the unit's command changes the user, as `su` does.
+        account = _usual_account(request)
+        return Installation(PATRONI, account, unit, config=config, is_user_assumed=True)
     return Installation(request.kind, account or accounts.own(), unit, process, config)
 
 

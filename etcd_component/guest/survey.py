@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
-from etcd_component.guest import configuration, identity, installations, safe_files
+from etcd_component.guest import accounts, configuration, identity, installations, safe_files
 from etcd_component.guest.configuration import Configuration
 from etcd_component.guest.installations import PATRONI, VIP_MANAGER, Installation
 from etcd_component.shared.io.output import Refusal
@@ -71,6 +71,13 @@ def _left_alone(request: Request, found: Configuration) -> LeftAlone | None:
         problem = (
             f"{installation.title} was left alone, because the client names {request.unit}."
             " Fix: correct or delete the client's `unit`"
+        )
+        return LeftAlone(installation, found, problem)
+    user = accounts.find(found.former_uid) if found.former_uid else None
+    if installation.is_user_assumed and user and user.uid != installation.account.uid:
+        problem = (
+            f"{installation.title} has run as {user.name}, who could not read files of"
+            f" {installation.account.name}. Fix: set the client's `owner` to {user.name}"
         )
         return LeftAlone(installation, found, problem)
     return None

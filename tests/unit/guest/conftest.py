@@ -1,5 +1,8 @@
 """The server of a test stands in for this machine's /etc, /run, units and processes."""
 
+import tempfile
+from pathlib import Path
+
 import pytest
 
 from etcd_component.guest import installations, memory, processes, systemd
@@ -26,3 +29,13 @@ def server(tmp_path, monkeypatch):
         lambda _, in_container=False: made.contained if in_container else made.processes,
     )
     return made
+
+
+@pytest.fixture
+def public_server(server, monkeypatch):
+    """A server whose files other users can reach, which pytest's directories prevent."""
+    with tempfile.TemporaryDirectory() as folder:
+        server.etc = Path(folder)
+        server.etc.chmod(0o755)
+        monkeypatch.setattr(installations, "ETC", server.etc)
+        yield server

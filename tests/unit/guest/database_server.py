@@ -22,6 +22,7 @@ from etcd_component.render.client_files import ClientBundle, config_files
 from etcd_component.render.delivery import request
 from etcd_component.shared.protocol.delivery import WRITE
 
+OTHER_USER = 54321
 OWN = "name: db-1\npostgresql:\n  authentication: {superuser: {password: secret-of-postgres}}\n"
 
 

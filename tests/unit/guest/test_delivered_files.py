@@ -16,10 +16,9 @@ from etcd_component.remote_agent import guest_file
 from etcd_component.render.client_files import config_files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
-from tests.unit.guest.database_server import OWN
+from tests.unit.guest.database_server import OTHER_USER, OWN
 
 NAMES = ("client.crt", "client.key")
-OTHER_USER = 54321
 
 
 def install(directory, text):

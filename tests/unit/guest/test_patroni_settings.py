@@ -1,12 +1,13 @@
 """Patroni gets our keys, and keeps its scope, its DCS and all else."""
 
+import os
 from dataclasses import replace
 
 import pytest
 
 from dev.authority import Authority
 from etcd_component.shared.protocol.delivery import LOOK
-from tests.unit.guest.database_server import OWN, Etcd
+from tests.unit.guest.database_server import OTHER_USER, OWN, Etcd
 
 
 def connected(report):
@@ -325,4 +326,35 @@ def test_a_stopped_patroni_with_data_joins_only_its_own_scope(server, etcd, tmp_
     assert "nothing shows" in server.visit(etcd.bundle(), config=file).programs[0].problem
     assert file.read_text() == text
     etcd.keys["/pg/main/initialize"] = "7"
+    connected(server.visit(etcd.bundle(), config=file))
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("has_unit_of_root", [False, True])
+def test_a_stopped_patronis_file_goes_to_no_other_user(public_server, etcd, has_unit_of_root):
+    server = public_server
+    cache = server.write("data/patroni.dynamic.json", "{}")
+    os.chown(cache, OTHER_USER, -1)
+    text = f"{OWN}  data_dir: {cache.parent}\nnamespace: pg\nscope: main\n"
+    (file := server.write("patroni.yml", text)).chmod(0o644)
+    etcd.keys["/pg/main/initialize"] = "7"
+    if has_unit_of_root:
+        server.install(file)
+    (program,) = server.visit(etcd.bundle(), config=file, owner=str(OTHER_USER + 1)).programs
+    assert f"set the client's `owner` to {OTHER_USER}" in program.problem
+    assert file.read_text() == text
+    connected(server.visit(etcd.bundle(), config=file, owner=str(OTHER_USER)))
+    assert file.stat().st_uid == OTHER_USER
+
+
+def test_the_named_file_is_edited_although_only_another_patroni_has_a_unit(server, etcd):
+    server.install(server.write("other.yml", f"{OWN}scope: other\n"))
+    file = server.write("main.yml", OWN + server.copy(etcd.bundle()))
+    assert connected(server.visit(etcd.bundle(), config=file)).config == str(file)
+
+
+def test_a_named_file_that_is_linked_into_a_directory_is_no_second_patroni(server, etcd):
+    file = server.write("main.yml", OWN + server.copy(etcd.bundle()))
+    (server.etc / "patroni/main.yml").symlink_to(file)
+    server.install("patroni")
     connected(server.visit(etcd.bundle(), config=file))
