@@ -100,12 +100,14 @@ def _has_process(unit: Unit, running: Sequence[Process]) -> bool:
 def _running(
     request: Request, running: Sequence[Process], units: Sequence[Unit]
 ) -> Iterator[Installation]:
+    owner = accounts.find(usual_owner(request))
+    users = {owner.uid if owner else None, 0 if request.kind == VIP_MANAGER else None}
     for process in running:
         unit = next((each for each in units if each.name == process.unit), None)
         if unit and not (unit.pid == process.pid or _is_of_kind(request, unit)):
             unit = None  # Such as that of cron or supervisord.
-        # Any user can give a process this name, and would then be given the files.
-        if unit or process.account.name in {"root", usual_owner(request)}:
+        # Any user can give a process this name, even a setuid one, and would be given the files.
+        if unit or process.account.uid in users:
             yield _installation(request, unit, process)
 
 

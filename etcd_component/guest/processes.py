@@ -50,7 +50,7 @@ def find(pid: int) -> Process | None:
     with contextlib.suppress(OSError):
         lines = accounts.read(at / "status").splitlines()
         status = {line.partition(":")[0]: line.split()[1:] for line in lines}
-        account = accounts.find(status["Uid"][1])
+        account = accounts.find(status["Uid"][0])
         assert account
         unit = re.search(
             r"(?m)^(?!.*/user\.slice/).*/([^/\n]+\.service)$", accounts.read(at / "cgroup")
@@ -59,7 +59,7 @@ def find(pid: int) -> Process | None:
             pid,
             int(status["PPid"][0]),
             int(accounts.read(at / "stat").rpartition(")")[2].split()[19]),
-            account._replace(gid=int(status["Gid"][1]), groups=tuple(map(int, status["Groups"]))),
+            account._replace(gid=int(status["Gid"][0]), groups=tuple(map(int, status["Groups"]))),
             _strings(at / "cmdline"),
             dict(each.partition("=")[::2] for each in _strings(at / "environ")),
             str((at / "cwd").readlink()),

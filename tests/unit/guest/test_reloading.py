@@ -94,10 +94,11 @@ def test_a_stopped_unit_has_its_variables_and_arguments(server):
     assert unit.environment == {"A": "a b", "B": "file", "FILE": "/etc/p.yml"}
 
 
-def test_another_users_process_of_that_name_is_no_patroni(server, etcd):
+@pytest.mark.parametrize(("name", "uid"), [("stranger", 54321), ("root", 0)])
+def test_another_users_process_of_that_name_is_no_patroni(server, etcd, name, uid):
     server.one_file(etcd.bundle())
     server.start()
     (process,) = server.processes
-    stranger = process.account._replace(name="stranger", uid=54321)
+    stranger = process.account._replace(name=name, uid=uid)
     server.units, server.processes = [], [process._replace(unit="", account=stranger)]
-    assert server.visit(etcd.bundle(), LOOK).programs == ()
+    assert server.visit(etcd.bundle(), LOOK, owner="no-such-user").programs == ()
