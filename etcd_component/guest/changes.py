@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -68,8 +69,13 @@ def wanted_access(request: Request, place: Placement) -> Access:
     )
 
 
-def decide(request: Request, place: Placement, found: Configuration | None) -> Changes:
-    """Compare a place and a program's files with the request. Raises Refusal, OSError."""
+def decide(
+    request: Request, place: Placement, found: Configuration | None, ours: Sequence[Configuration]
+) -> Changes:
+    """Compare a place and a program's files with the request. Raises Refusal, OSError.
+
+    `ours` are all programs of the client, which may read the same files.
+    """
     wanted = wanted_access(request, place)
     new = texts.rendered(request, place)
     if found and _has_proxies(request, found):
@@ -88,10 +94,15 @@ def decide(request: Request, place: Placement, found: Configuration | None) -> C
         own = place.directory / f"{request.kind}.yml"
         edit = _edit(request, found, own if own.name in contents else None, new[own.name])
         result = _predicted(found, own, contents.get(own.name), edit)
-        if own.name in contents and (link := _missing_link(request, result, own, wanted)):
-            contents[own.name] = _linked_text(found, link, contents[own.name])
-            result = _predicted(found, own, contents[own.name], edit, link)
+        if own.name in contents:
+            link = _missing_link(request, result, own, wanted)
+            if found.is_patroni and (link or result.reads(own)):
+                contents[own.name] = _linked_text(found, link or own, contents[own.name])
+                result = _predicted(found, own, contents[own.name], edit, link)
         _check_rest(found, result)
+        for other in (each for each in ours if each is not found):
+            _check_rest(other, _predicted(other, own, contents.get(own.name), None))
+            _check_user(other, place)
     files = {
         name: _file(request, text, place, present.get(name)) for name, text in contents.items()
     }
@@ -189,23 +200,38 @@ def _missing_link(
     config = result.installation.config
     if not (config and config.is_dir()) or file_to_edit(request, result):
         return None
-    is_read = any(safe_files.is_same(path, own) for path in result.texts)
-    if (is_read and result.access == wanted) or safe_files.is_same(config / LINK, own):
+    if (result.reads(own) and result.access == wanted) or safe_files.is_same(config / LINK, own):
         return None
     return config / LINK
 
 
 def _linked_text(found: Configuration, link: Path, text: str) -> str:
-    """Return our file for the last place in a directory, with the scope that Patroni has."""
-    if link in found.texts:
+    """Return our file without a scope or namespace that would replace Patroni's own."""
+    if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
     ours = yaml_edit.load(text, link)
-    kept = {key: found.values.get(key) for key in ("scope", "namespace") if key in ours}
-    if not (found.dcs and found.keys):
-        kept = {key: value for key, value in kept.items() if value is not None}
-    elif configuration.prefix({**found.values, **ours}) == found.keys:
+    kept = _kept(found, ours)
+    if configuration.prefix({**found.values, **ours}) == configuration.prefix(kept):
         return text
-    return yaml_edit.edited(text, (), kept, link)
+    others = (key for key in ("scope", "namespace") if ours.get(key) != kept.get(key))
+    return yaml_edit.edited(text, (), dict.fromkeys(others), link)
+
+
+def _kept(found: Configuration, offered: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the settings that decide a Patroni's keys. Only a new one takes any that it lacks."""
+    return found.values if found.dcs and found.keys else {**offered, **found.values}
+
+
+def _check_user(other: Configuration, place: Placement) -> None:
+    """Refuse to give the key of another program to a user that is not its own."""
+    user = other.installation.account
+    is_shared = safe_files.is_same(other.access.paths.key, place.paths.key)
+    if is_shared and user.uid not in {0, place.owner.uid}:
+        raise Refusal(
+            f"{other.installation.title} runs as {user.name}, and cannot share {place.directory}"
+            f" with a program of {place.owner.name}. Fix: declare one client for each, with its"
+            " `unit`"
+        )
 
 
 def _check_rest(found: Configuration, result: Configuration) -> None:
@@ -214,7 +240,7 @@ def _check_rest(found: Configuration, result: Configuration) -> None:
     def rest(values: dict[str, Any]) -> dict[str, Any]:
         return {key: values[key] for key in values.keys() - {ETCD3, "scope", "namespace"}}
 
-    moves = bool(found.dcs and found.keys) and result.keys != found.keys
+    moves = result.keys != configuration.prefix(_kept(found, result.values))
     if found.is_patroni and (moves or rest(found.values) != rest(result.values)):
         raise Refusal(
             f"the delivered {PATRONI_FILE} would change the scope or other settings of"

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from etcd_component.guest import access, accounts, yaml_edit
+from etcd_component.guest import access, accounts, safe_files, yaml_edit
 from etcd_component.guest.access import Access, Paths
 from etcd_component.guest.installations import PATRONI, Installation
 from etcd_component.guest.yaml_edit import section
@@ -87,6 +87,10 @@ class Configuration(NamedTuple):
         with contextlib.suppress(OSError):
             return self.cache.lstat().st_uid
         return None
+
+    def reads(self, file: Path) -> bool:
+        """Return whether one of its files is this one, or a link to it."""
+        return any(safe_files.is_same(path, file) for path in self.texts)
 
     def directory(self, part: str, key: str) -> Path:
         """Return the directory that a setting names; the null device if it is not set."""

@@ -78,7 +78,7 @@ class Visit:
     def _target(self, found: Configuration | None) -> _Target:
         place = placement.choose(self._request, self._survey, found, self._siblings)
         try:
-            return _Target(found, changes.decide(self._request, place, found))
+            return _Target(found, changes.decide(self._request, place, found, self._survey.ours))
         except Refusal as refusal:
             return _Target(
                 found,

@@ -162,9 +162,7 @@ def _next_start(found: Configuration) -> Configuration:
 def _is_connected(request: Request, changes: Changes, result: Configuration) -> bool:
     """Return whether the program reads a file that has our keys."""
     own = changes.place.directory / f"{request.kind}.yml"
-    reads_own = own.name in changes.files and any(
-        safe_files.is_same(own, path) for path in result.texts
-    )
+    reads_own = own.name in changes.files and result.reads(own)
     return reads_own or bool(changes.link or file_to_edit(request, result))
 
 

@@ -1,6 +1,7 @@
 """Patroni gets our keys, and keeps its scope, its DCS and all else."""
 
 import os
+import shutil
 from dataclasses import replace
 
 import pytest
@@ -358,3 +359,38 @@ def test_a_named_file_that_is_linked_into_a_directory_is_no_second_patroni(serve
     (server.etc / "patroni/main.yml").symlink_to(file)
     server.install("patroni")
     connected(server.visit(etcd.bundle(), config=file))
+
+
+def test_two_patronis_that_read_one_delivered_file_keep_their_scopes(server, etcd):
+    for scope in "cd":
+        etcd3 = f"etcd3: {{protocol: https, host: '{etcd.endpoint}'}}"
+        server.write(f"{scope}/own.yml", f"{OWN}namespace: /a/b\nscope: {scope}\n{etcd3}")
+        server.install(scope, f"patroni-{scope}.service")
+    for _ in range(2):
+        report = server.visit(etcd.bundle(keys="/a/b/"))
+        assert (report.error, report.outdated) == ("", ())
+        assert [each.prefix for each in report.programs] == ["/a/b/c/", "/a/b/d/"]
+        shutil.rmtree(report.directory)  # The links now dangle.
+
+
+def test_a_second_patroni_takes_no_scope_from_the_first(server, etcd):
+    server.write("first/own.yml", OWN)
+    server.install("first")
+    server.visit(etcd.bundle(keys="/a/b/"))
+    server.write("second/own.yml", f"{OWN}namespace: /a/b\nscope: c\n")
+    server.install("second", "patroni-second.service")
+    report = server.visit(etcd.bundle(keys="/a/b/"))
+    assert "would change the scope" in report.error
+    assert [each.prefix for each in report.programs] == ["/a/b/", "/a/b/c/"]
+
+
+@pytest.mark.root
+def test_a_patroni_of_another_user_does_not_take_the_key_away(public_server, etcd):
+    server = public_server
+    for uid, scope in enumerate("ab", OTHER_USER):
+        server.write(f"{scope}/own.yml", f"{OWN}scope: {scope}\n")
+        server.install(scope, f"patroni-{scope}.service")
+        server.units[-1] = server.units[-1]._replace(user=str(uid))
+    report = server.visit(etcd.bundle(keys="/pg/"), owner="")
+    assert "declare one client for each" in report.error
+    assert report.programs[0].settings.login_works
