@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
+import re
 from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -70,8 +72,10 @@ def choose(
         is_used = in_use is not None and safe_files.is_same(directory, in_use)
         names = _names(directory, found, is_used=is_used)
         place = Placement(directory, names, _owner(request, survey, found, directory / names.key))
-        holder = _other_program(place, survey) or _other_client(
-            request, place, siblings, is_used=is_used
+        holder = (
+            _other_program(place, survey)
+            or _other_client(request, place, siblings, is_used=is_used)
+            or _other_tool(place, found)
         )
         if not holder:
             return place
@@ -91,9 +95,10 @@ def _in_use(request: Request, found: Configuration) -> Path | None:
     account = found.installation.account
     if (cert.name, key.name) == USUAL_NAMES[1:]:
         # The program's user may edit these paths, and must not choose where root writes.
-        is_known = cert.exists() or (cert.parent / file_set.CURRENT).is_symlink()
+        signs = (cert.parent / name for name in (file_set.CURRENT, f"{request.kind}.yml"))
         is_own = cert.parent.is_dir() and cert.parent.stat().st_uid == account.uid
-        return cert.parent if is_known or is_own else None
+        is_known = is_own or any(map(os.path.lexists, signs)) or accounts.read_as(account, key)
+        return cert.parent if is_known else None
     pem = accounts.read_as(account, cert)
     parsed = certificates.first(pem)
     is_copy = (
@@ -101,7 +106,6 @@ def _in_use(request: Request, found: Configuration) -> Path | None:
         and not parsed.names
         and certificates.issuer_end(pem, request.files[CA_FILE]) is not None
         and "PRIVATE KEY" in accounts.read_as(account, key)
-        and not _has_other_use(found, cert)
     )
     return cert.parent if is_copy or all(map(file_set.is_linked, (cert, key))) else None
 
@@ -154,7 +158,8 @@ def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Pa
 def _has_other_use(found: Configuration, path: Path) -> bool:
     """Return whether a file serves Patroni outside `etcd3`, as in its REST API."""
     rest = [value for key, value in found.values.items() if key != ETCD3]
-    return found.is_patroni and repr(str(path)) in repr(rest)
+    named = re.findall(r"'(/[^']*)'", repr(rest)) if found.is_patroni else []
+    return any(safe_files.is_same(each, path) for each in named)
 
 
 def _owner(request: Request, survey: Survey, found: Configuration | None, key: Path) -> Account:
@@ -180,6 +185,16 @@ def _other_program(place: Placement, survey: Survey) -> str:
         if any(safe_files.is_same(one, path) for one in ours for path in theirs if path):
             return other.installation.title
     return ""
+
+
+def _other_tool(place: Placement, found: Configuration | None) -> str:
+    """Recognize a certificate that only has the name of ours, which names no host."""
+    cert = Path(place.paths.cert)
+    if file_set.is_linked(cert) or (place.directory / VARIABLES).exists():
+        return ""
+    parsed = certificates.first(safe_files.text(cert))
+    is_theirs = parsed and (parsed.names or (found and _has_other_use(found, cert)))
+    return "another tool" if is_theirs else ""
 
 
 def _other_client(

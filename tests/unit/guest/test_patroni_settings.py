@@ -5,6 +5,7 @@ import shutil
 from dataclasses import replace
 
 import pytest
+from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.shared.protocol.delivery import LOOK
@@ -394,3 +395,30 @@ def test_a_patroni_of_another_user_does_not_take_the_key_away(public_server, etc
     report = server.visit(etcd.bundle(keys="/pg/"), owner="")
     assert "declare one client for each" in report.error
     assert report.programs[0].settings.login_works
+
+
+@pytest.mark.parametrize("sign", ["host name", "replication"])
+def test_another_tools_client_certificate_stays(server, etcd, sign):
+    section, own, tls = server.copy(etcd.bundle()), OWN, server.etc / "patroni/etcd"
+    for name in ("etcdctl.env", "patroni.yml"):
+        (tls / name).unlink()
+    if sign == "replication":
+        (server.etc / "link").symlink_to(tls)
+        own += f"  x: {{sslcert: {server.etc}/link/client.crt}}\n"
+    else:
+        (tls / "client.crt").write_text(etcd.authority._issue("db", [x509.DNSName("db")])[0])
+    theirs = server.snapshot()
+    server.install(file := server.write("patroni.yml", own + section))
+    connected(server.visit(etcd.bundle(), config=file))
+    assert theirs.items() <= server.snapshot().items()
+
+
+@pytest.mark.root
+def test_patronis_paths_do_not_make_root_replace_a_key_that_it_cannot_read(public_server, etcd):
+    server = public_server
+    section = server.copy(etcd.bundle(), "app")
+    (server.etc / "app/patroni.yml").unlink()
+    theirs = server.snapshot()
+    file = server.write("patroni.yml", OWN + section)
+    connected(server.visit(etcd.bundle(), config=file, owner=str(OTHER_USER)))
+    assert theirs.items() <= server.snapshot().items()
