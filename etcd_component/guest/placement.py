@@ -149,10 +149,19 @@ def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Pa
         if ca.parent == cert.parent and ca != cert and (has_cas or file_set.is_linked(ca)):
             names = names._replace(ca=ca.name)
     ca = directory / names.ca
-    is_shared = any((directory / name).exists() for name in ("server.crt", "ca.key"))
-    if (is_shared or (found and _has_other_use(found, ca))) and not file_set.is_linked(ca):
-        return names._replace(ca=_SEPARATE_CA)
-    return names
+    if file_set.is_linked(ca):
+        return names
+    # A program whose settings we cannot edit keeps reading the CAs that were copied for it.
+    copied = access.of_variables(safe_files.text(directory / VARIABLES)).paths.ca
+    is_needed = not found and Path(copied).name == ca.name
+    is_shared = (
+        file_set.is_linked(directory / _SEPARATE_CA)
+        or (directory / "ca.key").exists()
+        or ((directory / "server.crt").exists() and not is_needed)
+        or (ca.exists() and not (is_used or is_needed or (directory / names.cert).exists()))
+        or (found and _has_other_use(found, ca))
+    )
+    return names._replace(ca=_SEPARATE_CA) if is_shared else names
 
 
 def _has_other_use(found: Configuration, path: Path) -> bool:

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.guest import accounts, delivery, file_set, main, memory, safe_files
 from etcd_component.guest.safe_files import File
 from etcd_component.remote_agent import guest_file
@@ -121,8 +122,9 @@ def test_files_that_were_copied_under_other_names_keep_them(server, etcd):
     assert (program.needs_restart, program.settings.differs) == (False, ())
 
 
-def test_the_ca_beside_another_tools_certificate_stays(server, etcd):
-    for name in ("ca.crt", "server.crt", "server.key"):
+@pytest.mark.parametrize("stem", ["server", "tls"])
+def test_the_ca_beside_another_tools_certificate_stays(server, etcd, stem):
+    for name in ("ca.crt", f"{stem}.crt", f"{stem}.key"):
         server.write(f"tls/{name}", "theirs")
     before = server.snapshot()
     assert server.visit(etcd.bundle(), directory=server.etc / "tls").settings.login_works
@@ -182,3 +184,11 @@ def test_the_packed_guest_needs_only_the_standard_library():
     program = guest_file.guest() + b"import etcd_component.guest.reloading"
     argv = [sys.executable, "-ISc", f"import sys;exec(sys.stdin.buffer.read({len(program)}))"]
     assert subprocess.check_output(argv, input=program + b"[]") == b'{"reports": []}\n'
+
+
+def test_a_copied_ca_is_renewed_beside_the_programs_own_certificate(server, etcd):
+    server.copy(bundle := etcd.bundle("app", "generic"), "app")
+    server.write("app/server.crt", "theirs")
+    both = bundle.ca + Authority(name="next").pem
+    server.visit(replace(bundle, ca=both), directory=server.etc / "app")
+    assert (server.etc / "app/ca.crt").read_text() == both
