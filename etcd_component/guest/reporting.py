@@ -61,7 +61,7 @@ def of_program(request: Request, changes: Changes, found: Configuration) -> Prog
         program = _with_age(request, changes, installation, program)
     wanted = replace(request, endpoints=changes.wanted.endpoints)
     settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
-    if _next_start(found).access.login != found.access.login:
+    if {_next_start(found).access.login, _older_login(found)} != {found.access.login}:
         settings = replace(
             settings, differs=tuple(dict.fromkeys([*settings.differs, delivery.PASSWORD]))
         )
@@ -159,6 +159,15 @@ def _next_start(found: Configuration) -> Configuration:
     return configuration.evaluated(found.installation._replace(process=restarted), found.texts)
 
 
+def _older_login(found: Configuration) -> tuple[str, str]:
+    """Return the login in Patroni 4.1.4 and older, which ignore these variables if set alone."""
+    variables = {name for name in found.layers if name.startswith("PATRONI_ETCD3_")}
+    if variables and variables <= {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"}:
+        without = found.installation._replace(unit=None, process=None)
+        return configuration.evaluated(without, found.texts).access.login
+    return found.access.login
+
+
 def _is_connected(request: Request, changes: Changes, result: Configuration) -> bool:
     """Return whether the program reads a file that has our keys."""
     own = changes.place.directory / f"{request.kind}.yml"
@@ -204,7 +213,8 @@ def obstacle(request: Request, changes: Changes, result: Configuration) -> str:
             f"{installation.title} takes settings for etcd from {', '.join(overrides)}, which beat"
             f" the delivered ones. Fix: {fix}"
         )
-    if _is_connected(request, changes, result) or result.access == changes.wanted:
+    is_right = result.access == changes.wanted and _older_login(result) == changes.wanted.login
+    if is_right or _is_connected(request, changes, result):
         return ""
     if not result.texts:
         return f"{installation.title} reads no configuration file. Fix: start it with one"

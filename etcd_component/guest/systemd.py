@@ -41,8 +41,9 @@ def parsed(block: str) -> Unit:
     """Return the unit that `systemctl show` describes."""
     values = dict(line.partition("=")[::2] for line in block.splitlines())
     environment = dict(word.partition("=")[::2] for word in _words(values.get("Environment", "")))
-    for file in re.findall(r"(?m)^EnvironmentFiles=(.*) \(", block):
-        environment.update(variables(files.read_text(Path(file))))
+    for file in re.findall(r"(?m)^EnvironmentFiles?=/(.*) \(", block):
+        for match in sorted(Path("/").glob(file)):
+            environment.update(variables(files.read_text(match)))
     line = values.get("ExecStart", "").partition("argv[]=")[2].partition(" ; ")[0]
     line = re.sub(r"\$\{?(\w+)\}?", lambda name: environment.get(name[1], ""), line)
     return Unit(
@@ -57,7 +58,7 @@ def parsed(block: str) -> Unit:
 
 def variables(text: str) -> dict[str, str]:
     """Return the assignments in a file for systemd or a shell."""
-    found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)=(.*)", text)
+    found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)[ \t]*=(.*)", text)
     return {name: " ".join(_words(value)) for name, value in found}
 
 

@@ -422,3 +422,12 @@ def test_patronis_paths_do_not_make_root_replace_a_key_that_it_cannot_read(publi
     file = server.write("patroni.yml", OWN + section)
     connected(server.visit(etcd.bundle(), config=file, owner=str(OTHER_USER)))
     assert theirs.items() <= server.snapshot().items()
+
+
+def test_a_variable_that_patroni_may_ignore_shows_no_new_password(server, etcd):
+    new = etcd.bundle()
+    server.one_file(etcd.bundle(), PATRONI_ETCD3_PASSWORD=new.password)
+    server.start()
+    (program,) = server.visit(new).programs
+    assert program.settings.differs == ("password",)
+    assert "set the client's `config`" in program.problem

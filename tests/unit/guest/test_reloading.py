@@ -84,10 +84,10 @@ def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
 
 
 def test_a_stopped_unit_has_its_variables_and_arguments(server):
-    file = server.write("env.conf", "# comment\nFILE='/etc/p.yml'\nB=file\n")
+    file = server.write("env.conf", "# comment\nFILE='/etc/p.yml'\nB = file\r\n")
     unit = systemd.parsed(
         'Id=patroni@15-main.service\nMainPID=0\nUser=postgres\nEnvironment="A=a b" B=unit\n'
-        f"EnvironmentFiles={file} (ignore_errors=yes)\n"
+        f"EnvironmentFiles={file.parent}/*.conf (ignore_errors=yes)\n"
         "ExecStart={ path=/usr/bin/patroni ; argv[]=/usr/bin/patroni ${FILE} ; pid=0 }"
     )
     assert unit.argv == ["/usr/bin/patroni", "/etc/p.yml"]
