@@ -47,7 +47,8 @@ def _served(request: Request, siblings: set[str]) -> Report:
     except Refusal as refusal:
         problem = str(refusal)
     except OSError as error:
-        problem = f"{error.filename or 'a file'} cannot be used: {error.strerror}"
+        problem = f"{error.filename or 'a file'} cannot be used ({error.strerror})"
+        problem += ". Fix: correct that there, and update again"
     except Exception as error:  # noqa: BLE001 - its text may quote a password
         frame = traceback.extract_tb(error.__traceback__)[-1]
         problem = f"unexpected {type(error).__name__} in {frame.filename}, line {frame.lineno}"

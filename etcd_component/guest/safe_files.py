@@ -74,13 +74,17 @@ def _check_links(path: Path, link_owners: list[int], target: Path) -> None:
 
 def read(path: Path) -> File | None:
     """Return a file; None if it is missing. Raises OSError, Refusal."""
-    with contextlib.suppress(FileNotFoundError), opened(path) as file:
-        status, label = file.stat(), b""
-        with contextlib.suppress(OSError):
-            label = os.getxattr(file, _LABEL)
-        mode = status.st_mode & 0o777
-        return File(accounts.read(file), status.st_uid, status.st_gid, mode, label)
-    return None
+    try:
+        with opened(path) as file:
+            status, label = file.stat(), b""
+            with contextlib.suppress(OSError):
+                label = os.getxattr(file, _LABEL)
+            mode = status.st_mode & 0o777
+            return File(accounts.read(file), status.st_uid, status.st_gid, mode, label)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from None  # Not the descriptor's.
 
 
 def text(path: Path) -> str:

@@ -192,3 +192,8 @@ def test_a_copied_ca_is_renewed_beside_the_programs_own_certificate(server, etcd
     both = bundle.ca + Authority(name="next").pem
     server.visit(replace(bundle, ca=both), directory=server.etc / "app")
     assert (server.etc / "app/ca.crt").read_text() == both
+
+
+def test_an_error_names_the_real_path(server, etcd):
+    file = server.write("a-file", "")
+    assert server.visit(etcd.bundle(), directory=file).error.startswith(f"{file}/")
