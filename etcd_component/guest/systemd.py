@@ -69,8 +69,8 @@ def _words(text: str) -> list[str]:
 
 
 def restart(unit: str) -> None:
-    """Restart a unit if it runs. Raises Refusal."""
-    _systemctl("try-restart", "--", unit, seconds=RELOAD_SECONDS)
+    """Restart a unit if it runs, but none that requires it, as Patroni's may. Raises Refusal."""
+    _systemctl("try-restart", "--job-mode=ignore-requirements", "--", unit, seconds=RELOAD_SECONDS)
 
 
 def journal(pid: int, since: float) -> str:

@@ -97,8 +97,15 @@ def connect_vip_manager(server, bundles, address):
     assert not server.program(bundle, RELOAD, restart=True).was_reloaded
     renewed = replace(bundle, cert=bundles["pg-next"].cert, key=bundles["pg-next"].key)
     assert server.program(renewed, RELOAD).needs_restart
+    dependent = "systemctl show -p MainPID dependent"
+    server.run(
+        "systemd-run -qu dependent -p Requires=vip-manager.service -p BindsTo=vip-manager.service"
+        " -p After=vip-manager.service sleep infinity"
+    )
+    before = server.run(dependent)
     restarted = server.program(renewed, RELOAD, restart=True)
     assert (restarted.was_reloaded, restarted.needs_restart) == (True, False)
+    assert server.run(dependent) == before
 
 
 @pytest.mark.parametrize(
