@@ -7,6 +7,7 @@ import json
 import os
 import re
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -221,7 +222,7 @@ def _other_client(
     copied = access.of_variables(safe_files.text(directory / VARIABLES))
     if not mark and copied.user in siblings:
         return f"the client {copied.user}"
-    if not mark and request.kind != PATRONI and (directory / "patroni.yml").exists():
+    if not mark and request.kind != PATRONI and _is_patronis(request, place):
         return "Patroni"
     if is_used:
         return ""
@@ -229,6 +230,19 @@ def _other_client(
         return "a Patroni with another scope"
     is_ours = identity.leads_to_us(request, place.owner, copied._replace(paths=place.paths))
     return "a client of another etcd" if is_ours is False else ""
+
+
+def _is_patronis(request: Request, place: Placement) -> bool:
+    """Return whether Patroni has its files there, which vip-manager often shares."""
+    if (place.directory / "patroni.yml").exists():
+        return True
+    if any(map(os.path.exists, place.paths)):
+        for patroni in installations.find(replace(request, kind=PATRONI, unit="", owner="")):
+            with contextlib.suppress(Refusal):
+                theirs = configuration.read(patroni._replace(account=accounts.own())).access.paths
+                if any(safe_files.is_same(one, path) for one in place.paths for path in theirs):
+                    return True
+    return False
 
 
 def has_scope(request: Request, text: str) -> bool:

@@ -197,3 +197,14 @@ def test_a_copied_ca_is_renewed_beside_the_programs_own_certificate(server, etcd
 def test_an_error_names_the_real_path(server, etcd):
     file = server.write("a-file", "")
     assert server.visit(etcd.bundle(), directory=file).error.startswith(f"{file}/")
+
+
+def test_vip_manager_does_not_replace_a_certificate_that_patroni_uses(server, etcd):
+    bundle = etcd.bundle("vip", "vip-manager", "/pg/main/leader")
+    server.install(server.write("vip.yml", server.copy(bundle, "tls")), "vip-manager.service")
+    server.install(server.write("patroni.yml", OWN + server.copy(etcd.bundle(), "tls")))
+    for name in ("patroni.yml", "vip-manager.yml", "etcdctl.env"):
+        (server.etc / "tls" / name).unlink()
+    before = (server.etc / "tls/client.crt").read_text()
+    (program,) = server.visit(bundle).programs
+    assert (program.settings.differs, (server.etc / "tls/client.crt").read_text()) == ((), before)
