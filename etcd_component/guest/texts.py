@@ -40,7 +40,10 @@ def _placed(name: str, text: str, place: Placement) -> str:
 
 def is_patronis_own(text: str) -> bool:
     """Return whether a `patroni.yml` is a whole configuration, and not one that we have written."""
-    return bool(re.search(r"""(?m)(^|[{,])\s*["']?(postgresql|restapi|name)["']?:""", text))
+    keys = ("postgresql", "restapi", "name")
+    with contextlib.suppress(Refusal):
+        return not yaml_edit.load(text, "").keys().isdisjoint(keys)
+    return bool(re.search(rf"\b({'|'.join(keys)})\W*:", text))
 
 
 def carried_over(request: Request, name: str, present: str, new: str, place: Placement) -> str:

@@ -431,3 +431,11 @@ def test_a_variable_that_patroni_may_ignore_shows_no_new_password(server, etcd):
     (program,) = server.visit(new).programs
     assert program.settings.differs == ("password",)
     assert "set the client's `config`" in program.problem
+
+
+def test_a_password_does_not_make_our_file_patronis_own(server, etcd):
+    server.write("patroni/own.yml", OWN)
+    server.install("patroni")
+    etcd.logins.add(("pg-main", "secret-1,name:2"))
+    connected(server.visit(replace(etcd.bundle(), password="secret-1,name:2")))
+    connected(server.visit(etcd.bundle()))
