@@ -71,7 +71,7 @@ backup: ## take a backup now, whatever is due; CLUSTER=etcd selects one of sever
 backups: ## the backups in all targets, also when the cluster is gone
 	@$(run) $(call option,CLUSTER,--cluster)
 
-backup-verify: ## restore the newest off-site backup on a node to verify it; IDENTITY= file with age's private key
+backup-verify: ## test the newest off-site backup in a scratch directory; IDENTITY= file with age's private key
 	@$(run) $(call option,CLUSTER,--cluster) $(call option,IDENTITY,--identity)
 
 backup-key: ## print the private key that follows from the passphrase of backups, to decrypt one with age

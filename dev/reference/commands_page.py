@@ -1,27 +1,11 @@
 """The tables of docs/reference/command-line.md, from the declarations that `--help` prints."""
 
-from typing import Final
+import posixpath
 
 from dev.reference.markdown import table
 from etcd_component.cli.arguments import ARGUMENTS, COMMANDS, GROUPS, exit_statuses
-
-_PAGES: Final = {
-    "init": "../start/new-project.md",
-    "inspect": "../move-in/adoption.md",
-    "preflight": "../plan/nodes.md",
-    "arrived": "../move-in/move-patroni.md",
-    "checksums": "../operations/versions.md",
-    "status": "status.md",
-    "defrag": "../operations/defrag.md",
-    "etcdctl": "../clients/connect-clients.md",
-    "client": "../clients/connect-clients.md",
-    "monitoring": "../monitoring/set-up-monitoring.md",
-    "backup": "../operations/backup.md",
-    "relogin": "../plan/state.md",
-    "migrate": "upgrading.md",
-    "destroy": "../operations/destroy.md",
-}
-"""The page that shows a command in use."""
+from etcd_component.cli.examples import EXAMPLES
+from etcd_component.manual import topics
 
 
 def tables() -> dict[str, str]:
@@ -46,8 +30,15 @@ def _command(name: str) -> tuple[str, str, str]:
     _, arguments, purpose = COMMANDS[name]
     flags = [each for each in arguments.split() if each.startswith("--")]
     usage = [name, *(_positional(each) for each in arguments.split() if each not in flags)]
-    link = f" ([more]({_PAGES[name]}))" if name in _PAGES else ""
-    return f"`{' '.join(usage)}`", purpose + link, ", ".join(f"`{flag}`" for flag in flags)
+    described = f"{purpose} ([more]({_link(EXAMPLES[name].topic)}))"
+    return f"`{' '.join(usage)}`", described, ", ".join(f"`{flag}`" for flag in flags)
+
+
+def _link(topic: str) -> str:
+    place = topics.find(topic)
+    assert place, f"the manual has no topic {topic}"
+    path = posixpath.relpath(place.page.path, "docs/reference")
+    return f"{path}#{place.anchor}" if place.anchor else path
 
 
 def _positional(name: str) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from etcd_component.cli import installation, project, suggestions
+from etcd_component.cli.examples import EXAMPLES
 from etcd_component.model.stack_name import StackName
 
 PROGRAM: Final = "etcd-cluster"
@@ -55,7 +56,7 @@ COMMANDS: Final = {
     "backups": ("backups.show", f"stack --cluster {_S3} {_SETTINGS}",
         "list the backups in all targets; works without the cluster"),
     "backup-verify": ("backups.verify", f"stack --cluster --identity {_S3} {_SETTINGS}",
-        "restore the newest backup of each off-site target on a node, to verify it"),
+        "test the newest off-site backups in a scratch directory; the cluster is untouched"),
     "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
         "print the private key with which `age` decrypts the backups"),
     "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key",
@@ -174,7 +175,7 @@ _PASS_ON: Final = ("preview", "up")
 _NARROWEST, _WIDEST = 40, 100
 _INTRODUCTION: Final = (
     "Inspect and maintain the etcd clusters of a Pulumi stack. To change a cluster, edit its"
-    " inventory and run `pulumi up`."
+    " inventory and run `etcd-cluster up`."
 )
 _EXAMPLES: Final = """\
 Examples for the stack prod; without its name, the selected stack is used:
@@ -186,10 +187,10 @@ _NOTES: Final = (
     (
         "There is no restore command. To restore a backup, add"
         " `etcd_restore: { from: latest, number: 1 }` to the inventory (in a program: the argument"
-        " `restore`), and run `pulumi up`. See `etcd-cluster help restore`, and"
+        " `restore`), and run `etcd-cluster up`. See `etcd-cluster help restore`, and"
         " `etcd-cluster help on-call` for other emergencies."
     ),
-    "`etcd-cluster COMMAND --help` explains the arguments of a command.",
+    "`etcd-cluster COMMAND --help` has a command's arguments, an example and its page.",
 )
 _PASSED_ON: Final = "What follows -- is passed on to `pulumi`."
 _LOADING: Final = (
@@ -246,11 +247,17 @@ def exit_statuses(name: str) -> dict[int, str]:
     return dict(enumerate(_STATUSES[name])) | {UNREADABLE: f"{cause}, or the command line is wrong"}
 
 
-def _epilog(name: str) -> str:
+def _details(name: str) -> str:
     if statuses := exit_statuses(name):
         lines = (_filled(meaning, f"  {status}  ") for status, meaning in statuses.items())
         return "\n".join(["exit status:", *lines])
     return _filled(_PASSED_ON if name in _PASS_ON else _LOADING if name == "completion" else "")
+
+
+def _epilog(name: str) -> str:
+    line, topic = EXAMPLES[name]
+    parts = _details(name), f"example:\n  {line}", f"in the manual:\n  {PROGRAM} help {topic}"
+    return "\n\n".join(filter(None, parts))
 
 
 def parser_of(name: str) -> _Parser:

@@ -55,7 +55,7 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
     }
     for topic, (task, tried) in TASKS.items():
         text = (
-            f"To {task}, edit the cluster's configuration and run `pulumi up`."
+            f"To {task}, edit the cluster's configuration and run `etcd-cluster up`."
             f" See `etcd-cluster help {topic}`."
         )
         by_word |= dict.fromkeys(tried.split(), text)

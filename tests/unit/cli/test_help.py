@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.cli.arguments import COMMANDS, parse
 from etcd_component.cli.main import main
+from etcd_component.manual import topics
 
 
 @pytest.fixture
@@ -28,6 +29,26 @@ def test_the_examples_are_accepted(shown):
     examples = re.findall(r"etcd-cluster (\w+ prod[^#)]*)", shown())
     assert len(examples) > 3
     assert {parse(shlex.split(example))["stack"] for example in examples} == {"prod"}
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_a_command_has_an_example_that_is_accepted(shown, name):
+    (example,) = re.findall(r"(?m)^example:\n.*?etcd-cluster ([^)\n]*)", shown(name, "--help"))
+    assert parse(shlex.split(example))["command"] == name
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_a_command_names_a_page_that_mentions_it(shown, name):
+    (topic,) = re.findall(r"in the manual:\n  etcd-cluster help (.*)", shown(name, "--help"))
+    place = topics.find(topic)
+    assert place.topic == topic
+    assert re.search(rf"(etcd-cluster\s|`){name}(?![\w-])", place.text)
+
+
+def test_the_verification_of_a_backup_does_not_sound_like_a_restore(shown):
+    text = " ".join(shown("backup-verify", "--help").split())
+    assert "the cluster is untouched" in text
+    assert "restore" not in text.lower()
 
 
 def test_it_says_how_to_restore_and_what_deletes_data(shown):
