@@ -22,7 +22,7 @@ TASKS: Final = (
     "operations/defrag.md",
     "operations/backup.md",
     "emergencies/restore.md#restore-the-newest-backup",
-    "emergencies/restore.md#delete-the-former-data",
+    "emergencies/restore.md#undo-a-restore",
     "monitoring/set-up-monitoring.md",
     "operations/destroy.md",
 )
@@ -70,9 +70,7 @@ def quickstart_and_tasks(subnet: str) -> list[Step]:
 
 def drill(subnet: str) -> list[Step]:
     """The loss of all machines of a lab, and the restore."""
-    return _steps_in(
-        subnet, _text("emergencies/restore.md#a-drill-practise-the-loss-of-all-machines")
-    )
+    return _steps_in(subnet, _text("operations/drill.md"))
 
 
 def on_a_node() -> list[Step]:

@@ -19,6 +19,20 @@ LINKS: Final = {
     "configuration.md#arguments":
         "docs/reference/configuration.md#arguments",
     "disks.md": "docs/plan/nodes.md#missing-disks",
+    "emergencies/restore.md#a-drill-practise-the-loss-of-all-machines":
+        "docs/operations/drill.md",
+    "emergencies/restore.md#delete-the-former-data":
+        "docs/emergencies/restore.md#undo-a-restore",
+    "emergencies/restore.md#forget-a-machine-that-is-wiped":
+        "docs/emergencies/missed-restore.md#forget-a-machine-that-is-wiped",
+    "emergencies/restore.md#take-a-machine-back":
+        "docs/emergencies/missed-restore.md#take-a-machine-back",
+    "emergencies/restore.md#the-survivors-keys-are-outdated":
+        "docs/emergencies/restore.md#the-quorum-is-lost-for-good",
+    "emergencies/restore.md#what-you-must-do":
+        "docs/emergencies/restore.md#fencing-after-a-restore",
+    "emergencies/restore.md#when-the-fence-fails":
+        "docs/emergencies/missed-restore.md#when-the-fence-fails",
     "fencing.md": "docs/emergencies/restore.md#fencing-after-a-restore",
     "half-done.md": "docs/reference/half-done.md",
     "how-it-works.md": "docs/operations/certificates.md#rotate-the-ca",
@@ -65,7 +79,6 @@ TOPICS: Final = {
     "check-health": "docs/operations/change-a-setting.md#health-check-and-drift",
     "dashboards": "docs/monitoring/set-up-monitoring.md#dashboards",
     "dependent-units": "docs/plan/nodes.md#units-that-depend-on-etcds",
-    "drill": "docs/emergencies/restore.md#a-drill-practise-the-loss-of-all-machines",
     "empty-project": "docs/start/new-project.md#an-empty-project",
     "glossary": "docs/start/limits.md#glossary",
     "kubernetes": "docs/clients/certificate-logins.md#kubernetes",

@@ -78,6 +78,20 @@ def test_every_symptom_on_the_troubleshooting_page_exists_even_if_it_looks_like_
     assert [quote for quote in symptoms if not is_known(quote)] == []
 
 
+@pytest.mark.parametrize(
+    ("page", "line"),
+    [
+        ("operations/backup", "… was restored: revision …, … keys"),
+        ("operations/backup-targets", "… was restored: revision …, … keys"),
+        ("plan/nodes", "…preflight passed (…)"),
+    ],
+)
+def test_the_output_of_a_check_has_the_words_of_the_code(page, line):
+    shown = ".+".join(map(re.escape, line.split("…")))
+    assert re.search(f"(?m)^{shown}", (ROOT / f"docs/{page}.md").read_text())
+    assert is_known(line)
+
+
 def test_a_stale_quote_is_found_in_a_table_and_in_prose():
     page = "| `an update has not finished`, or `during a picnic` |\n\nIt says `etcd-2 is\nasleep`."
     stale = [quote for quote in quotes(page) if not is_known(quote)]

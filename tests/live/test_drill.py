@@ -1,4 +1,4 @@
-"""The disaster recovery drill in docs/emergencies/restore.md works as documented."""
+"""The disaster recovery drill in docs/operations/drill.md works as documented."""
 
 from __future__ import annotations
 

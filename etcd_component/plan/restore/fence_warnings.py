@@ -27,7 +27,7 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
         remedy = by_hand(Action.OTHER, _ADVICE)
         remedy += (
             ". To forget a machine that is wiped, see"
-            " `etcd-cluster help restore/forget-a-machine-that-is-wiped`"
+            " `etcd-cluster help missed-restore/forget-a-machine-that-is-wiped`"
         )
         yield Problem("", text, remedy, is_warning=True, separator=" ")
 
