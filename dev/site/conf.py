@@ -1,11 +1,9 @@
 """The settings of Sphinx."""
 
-from pathlib import Path
-
 from etcd_component.manual import pages
 
 project = html_title = "etcd with Pulumi"
-extensions = ["myst_parser", "dev.site.keywords", "dev.site.links", "dev.site.navigation"]
+extensions = ["myst_parser", "dev.site.links", "dev.site.navigation", "dev.site.search"]
 root_doc = "README"
 include_patterns = [*pages.GENERAL, "docs/**.md"]
 exclude_patterns = [".*", "build", "**/node_modules"]
@@ -19,4 +17,5 @@ html_theme = "furo"
 html_static_path = ["static"]
 html_css_files = ["manual.css"]
 html_copy_source = html_show_copyright = html_use_index = False
-html_search_scorer = str(Path(__file__).with_name("scorer.js"))
+templates_path = ["templates"]
+html_additional_pages = {"search": "search.html"}

@@ -1,4 +1,4 @@
-"""The sections of the manual, prepared for a search."""
+"""The index of the search: the sections of the manual, their words, and the known messages."""
 
 import functools
 import re
@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import index, pages, words
+from etcd_component.manual import index, log_lines, pages, topics, words
 from etcd_component.manual.pages import Page, Section
 from etcd_component.manual.topics import Place
 
@@ -21,6 +21,11 @@ class Passage:
     text: str
     terms: tuple[str, ...]
 
+    @functools.cached_property
+    def phrase(self) -> str:
+        """Its words, each between blanks."""
+        return f" {' '.join(words.words(self.text))} "
+
     @classmethod
     def of(cls, text: str) -> "Passage":
         """Find the terms of a text."""
@@ -33,6 +38,8 @@ class Entry:
 
     place: Place
     title: str
+    topics: frozenset[str]
+    """The topics of `etcd-cluster help` that lead to it."""
     names: list[Passage]
     """Its heading, and the questions for which the index names it."""
     linked_as: frozenset[str]
@@ -45,6 +52,37 @@ class Entry:
     def counts(self) -> Counter[str]:
         """How often it has each term."""
         return Counter(term for each in (*self.names, *self.body) for term in each.terms)
+
+    @functools.cached_property
+    def about(self) -> frozenset[str]:
+        """The terms that say what it is about."""
+        return self.subject.union(self.linked_as, *(name.terms for name in self.names))
+
+    @property
+    def is_reference(self) -> bool:
+        """Whether its page describes no task."""
+        return self.place.page.part == "reference" or self.place.page.path in pages.GENERAL
+
+
+@dataclass(frozen=True)
+class SearchIndex:
+    """All that a search reads. The site has the same as JSON."""
+
+    entries: list[Entry]
+    messages: list[str]
+
+    @functools.cached_property
+    def vocabulary(self) -> list[str]:
+        """The words to which a typo may be corrected, the most frequent first."""
+        passages = (each.phrase for entry in self.entries for each in (*entry.names, *entry.body))
+        counts = Counter(" ".join([*passages, *words.SYNONYMS]).split())
+        return [word for word, _ in counts.most_common() if word.isalpha()]
+
+    @functools.cached_property
+    def terms(self) -> frozenset[str]:
+        """The terms that the manual has, or for which it has a synonym."""
+        synonyms = frozenset(words.terms(" ".join(words.SYNONYMS)))
+        return synonyms.union(*(entry.counts for entry in self.entries))
 
 
 def _body(section: Section) -> list[Passage]:
@@ -61,8 +99,9 @@ def _words_of_links(searched: list[Page]) -> dict[str, str]:
     return by_target
 
 
-def read() -> list[Entry]:
-    """The sections of all pages for operators."""
+def read() -> SearchIndex:
+    """Return the index of all pages for operators."""
+    named = topics.by_link()
     searched = [page for page in pages.by_path().values() if page.is_searched]
     linked_as, questions, found = _words_of_links(searched), index.questions(), []
     for page in searched:
@@ -75,7 +114,6 @@ def read() -> list[Entry]:
                 title = f"{title}: {section.title}"
             names = [section.title, *(text for text, answer in questions if answer == link)]
             links = frozenset(words.terms(linked_as[link]))
-            found.append(
-                Entry(place, title, [*map(Passage.of, names)], links, subject, _body(section))
-            )
-    return found
+            own, passages = frozenset(named[link]), [*map(Passage.of, names)]
+            found.append(Entry(place, title, own, passages, links, subject, _body(section)))
+    return SearchIndex(found, log_lines.messages())

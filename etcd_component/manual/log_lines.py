@@ -7,31 +7,40 @@ from etcd_component.manual import pages, words
 
 _PAGE: Final = "docs/emergencies/troubleshooting.md"
 _QUOTE_OR_HEADING: Final = re.compile(r'(?m)`(.+?)`|"(.+?)"|^##+ (.+)')
-_COMMAND_OR_SETTING: Final = re.compile(r"etcd[-_]|\w+ctl |pulumi |eval |export |\S*$")
-_LONGEST_QUESTION: Final = 8
-"""In words. A longer text is taken for a log line."""
+_COMMAND_OR_SETTING: Final = re.compile(r"etcd[-_]|\w+ctl |pulumi |ss |eval |export |\S*$")
+
+LOG_LINE: Final = re.compile(r'etcdserver|(?:error|panic):|"msg"|(?:\b\w+\W+){8}\w', re.ASCII)
+"""Matches a text in lower case that has the marks of a log, or is longer than a question."""
+FIELD: Final = re.compile(r'"(?:msg|error)": ?"((?:[^"\\]|\\.)*)')
+"""The fields of a JSON log line that say what has happened."""
+VALUE: Final = re.compile(
+    r"\w+://\S+|\d+(?:\.\d+){3}[:\d]*|\d+[-:/]\d[\d:.,tz/+-]*|\b(?=[a-f]*\d)[\da-f]{8,}\b", re.ASCII
+)
+"""URLs, addresses, times and IDs. Those of the manual's examples must not attract a log line."""
 
 
-def _messages() -> list[list[str]]:
-    """The words of each message that the page on troubleshooting explains.
+def messages() -> list[str]:
+    """Return the words of each message that the page on troubleshooting explains, longest first.
 
     Its parts count on their own, because values differ and readers omit a prefix such as `x509:`.
     """
     page = pages.by_path().get(_PAGE)
     quotes = map("".join, _QUOTE_OR_HEADING.findall(page.text if page else ""))
-    messages = (each for each in quotes if not _COMMAND_OR_SETTING.match(each))
-    return [words.words(part) for each in messages for part in re.split("…|: ", each)]
+    whole = (each for each in quotes if not _COMMAND_OR_SETTING.match(each))
+    parts = {" ".join(words.words(part)) for each in whole for part in re.split("…|: ", each)}
+    return sorted((part for part in parts if " " in part), key=lambda part: (-len(part), part))
 
 
-def known_message(typed: str) -> str | None:
-    """The last known message in a text, because a chain of errors ends with its cause.
+def essence(line: str) -> str:
+    """Return what a line in lower case says, without the values that differ in each log."""
+    return VALUE.sub(" ", " ".join(FIELD.findall(line)) or line)
+
+
+def known_message(text: str, known: list[str], *, is_log_line: bool) -> str | None:
+    """Return the last known message in a text, because a chain of errors ends with its cause.
 
     A message of two words counts only in a log line: "ssh permission denied" is not about etcd.
     """
-    line = words.words(typed)
-    shortest = 2 if len(line) > _LONGEST_QUESTION else 3
-    messages = [each for each in _messages() if len(each) >= shortest]
-    for end in range(len(line), 0, -1):
-        if found := [each for each in messages if line[:end][-len(each) :] == each]:
-            return max(map(" ".join, found), key=len)
-    return None
+    line = f" {' '.join(words.words(text))} "
+    found = [each for each in known if f" {each} " in line and (is_log_line or each.count(" ") > 1)]
+    return max(found, key=lambda each: line.rindex(f" {each} ") + len(each), default=None)

@@ -1,4 +1,8 @@
-"""Finds the sections of the manual that are about some words."""
+"""Finds the sections of the manual that are about some words.
+
+A browser cannot run Python, so `dev/site/static/ranking.js` takes the same steps, with the index,
+the patterns and the weights of this package. A test of the site compares the results of both.
+"""
 
 import itertools
 import math
@@ -8,22 +12,37 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import log_lines, pages, words
-from etcd_component.manual.entries import Entry, Passage
+from etcd_component.manual import log_lines, pages, typos, words
+from etcd_component.manual.entries import Entry, Passage, SearchIndex
 from etcd_component.manual.pages import Page
 from etcd_component.manual.topics import Place
 
-_SYNONYM: Final = 0.7
-"""What a synonym counts, if the word itself counts 1."""
-_RAREST: Final = 3.5
-"""The most that a word weighs, so that an incidental rare one does not outweigh the subject."""
-_LEAST_SHARE: Final = 0.4
-"""A section with less of the question is no answer."""
-_REFERENCE: Final = 0.65
-"""What a page counts that describes no task."""
-_ALERTS: Final = 0.8
-"""Likewise for the runbooks, which mostly link to a task."""
-_HITS_OF_A_PAGE: Final = 3
+
+@dataclass(frozen=True)
+class Weights:
+    """The numbers of the ranking."""
+
+    synonym: float = 0.7
+    """What a synonym counts, if the word itself counts 1."""
+    rarest: float = 3.5
+    """The most that a word weighs, so that an incidental rare one does not outweigh the subject."""
+    least_share: float = 0.4
+    """A section with less of the question is no answer."""
+    content: float = 1.5
+    """What a section's page, its best passage and its repetitions each count beside its names."""
+    usual_length: int = 100
+    """A section with so many terms needs twice the repetitions of a very short one."""
+    reference: float = 0.65
+    """What a page counts that describes no task."""
+    alerts: float = 0.8
+    """Likewise for the runbooks, which mostly link to a task."""
+    precision: int = 10**6
+    """Scores are rounded to its inverse, because Python and JavaScript differ in the last digit."""
+    hits_of_a_page: int = 3
+    hits: int = 7
+
+
+WEIGHTS: Final = Weights()
 
 
 @dataclass(frozen=True)
@@ -38,14 +57,18 @@ class Hit:
 class _Question:
     """What the reader has typed. A term weighs more the fewer sections have it."""
 
-    def __init__(self, typed: str, entries: list[Entry]) -> None:
-        self.words, terms = words.words(typed), words.terms(typed)
+    def __init__(self, typed: str, index: SearchIndex) -> None:
+        line, entries = typed.lower(), index.entries
+        text = typos.corrected(log_lines.essence(line), index.terms, index.vocabulary)
+        is_log_line = bool(log_lines.LOG_LINE.search(line))
+        self.message = log_lines.known_message(text, index.messages, is_log_line=is_log_line)
+        self.words, terms = words.words(self.message or text), words.terms(self.message or text)
         self.pairs = set(itertools.pairwise(terms))
         rarity = {}
         for term in terms:
             having = sum(_match(term, entry.counts) for entry in entries)
             # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
-            rarity[term] = min(math.log(1 + len(entries) / having), _RAREST) if having else 1
+            rarity[term] = min(math.log(1 + len(entries) / having), WEIGHTS.rarest) if having else 1
         self.weights = {term: each / sum(rarity.values()) for term, each in rarity.items()}
         self.related = {*terms}.union(*map(words.synonyms, terms))
 
@@ -60,8 +83,11 @@ class _Question:
 
     def is_quoted_in(self, passage: Passage) -> bool:
         """Whether the passage has the exact phrase."""
-        text = f" {' '.join(words.words(passage.text))} "
-        return len(self.words) > 1 and f" {' '.join(self.words)} " in text
+        return len(self.words) > 1 and f" {' '.join(self.words)} " in passage.phrase
+
+    def is_topic_of(self, entry: Entry) -> bool:
+        """Whether `etcd-cluster help` has these words as a topic that leads to the section."""
+        return "-".join(self.words) in entry.topics
 
     def focus(self, name: Passage) -> float:
         """How much of a heading is in the question, from 0 to 1."""
@@ -69,51 +95,74 @@ class _Question:
 
     def frequency(self, counts: Counter[str]) -> float:
         """How often a section repeats the terms for its length, from 0 to 1, as in BM25."""
-        half = 1 + counts.total() / 100
+        half = 1 + counts.total() / WEIGHTS.usual_length
         return sum(
             weight * counts[term] / (counts[term] + half) for term, weight in self.weights.items()
         )
 
 
 def _match(term: str, terms: Collection[str]) -> float:
-    return 1 if term in terms else _SYNONYM * any(each in terms for each in words.synonyms(term))
+    if term in terms:
+        return 1
+    return WEIGHTS.synonym * any(each in terms for each in words.synonyms(term))
 
 
-def _rank(question: _Question, entry: Entry) -> tuple[bool, float]:
-    """Whether a section has the exact phrase or is named by all terms, and its score."""
-    page, passages = entry.place.page, [*entry.names, *entry.body]
-    about = entry.subject.union(entry.linked_as, *(name.terms for name in entry.names))
-    score = question.share({*entry.counts, *about}) * (
+def _rounded(score: float) -> float:
+    return math.floor(score * WEIGHTS.precision + 0.5) / WEIGHTS.precision
+
+
+def importance(entry: Entry) -> float:
+    """Return what a section counts for the kind of its page, from 0 to 1."""
+    if entry.is_reference:
+        return WEIGHTS.reference
+    return WEIGHTS.alerts if entry.place.page.topic == "alerts" else 1
+
+
+def _rank(question: _Question, entry: Entry) -> tuple[bool, bool, float]:
+    """Whether a section is the topic; whether it has the phrase or is named by all terms; score."""
+    passages = [*entry.names, *entry.body]
+    content = (
+        question.share(entry.subject)
+        + max(map(question.fit, passages))
+        + question.frequency(entry.counts)
+    )
+    score = question.share({*entry.counts, *entry.about}) * (
         max(question.share(name.terms) * (1 + question.focus(name)) for name in entry.names)
-        + question.share(about)
-        + 1.5 * question.share(entry.subject)
-        + 1.5 * max(map(question.fit, passages))
-        + 1.5 * question.frequency(entry.counts)
+        + question.share(entry.about)
+        + WEIGHTS.content * content
     )
     is_quoted = any(map(question.is_quoted_in, passages))
-    if page.part == "reference" or page.path in pages.GENERAL:
-        return is_quoted, score * _REFERENCE
-    is_named = all(_match(term, about) for term in question.weights.keys() - {"etcd"})
-    return is_quoted or is_named, score * (_ALERTS if page.topic == "alerts" else 1)
+    # Only a section that quotes a message explains it, whatever the names of the others are.
+    is_named = not (question.message or entry.is_reference) and all(
+        _match(term, entry.about) for term in question.weights.keys() - {"etcd"}
+    )
+    return question.is_topic_of(entry), is_quoted or is_named, _rounded(score * importance(entry))
 
 
 def _hit(question: _Question, entry: Entry) -> Hit:
     best = max(
-        entry.body, key=lambda each: (question.is_quoted_in(each), question.fit(each)), default=None
+        entry.body,
+        key=lambda each: (question.is_quoted_in(each), _rounded(question.fit(each))),
+        default=None,
     )
     return Hit(entry.place, entry.title, best.text if best else "")
 
 
-def search(typed: str, entries: list[Entry]) -> list[Hit]:
+def search(typed: str, index: SearchIndex) -> list[Hit]:
     """The sections that answer a question, the best first, and only a few of each page."""
-    question = _Question(log_lines.known_message(typed) or typed, entries)
-    found = [each for each in entries if question.share(each.counts) >= _LEAST_SHARE]
+    question = _Question(typed, index)
+    found = [
+        each
+        for each in index.entries
+        if question.is_topic_of(each)
+        or _rounded(question.share(each.counts)) >= WEIGHTS.least_share
+    ]
     hits, shown = [], Counter[Page]()
     for entry in sorted(found, key=lambda each: _rank(question, each), reverse=True):
         shown[entry.place.page] += 1
-        if shown[entry.place.page] <= _HITS_OF_A_PAGE:
+        if shown[entry.place.page] <= WEIGHTS.hits_of_a_page:
             hits.append(_hit(question, entry))
-    return hits
+    return hits[: WEIGHTS.hits]
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:

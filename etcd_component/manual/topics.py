@@ -2,6 +2,7 @@
 
 import posixpath
 import re
+from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
@@ -39,6 +40,15 @@ def _links() -> dict[str, str]:
 def names() -> list[str]:
     """The topics that need no section."""
     return list(_links())
+
+
+def by_link() -> defaultdict[str, list[str]]:
+    """Return the topics of each present page or section, by its link."""
+    found = defaultdict(list)
+    for topic, link in _links().items():
+        path, _, anchor = link.partition("#")
+        found[former_pages.today(path, anchor)].append(topic)
+    return found
 
 
 def of_link(link: str) -> str:

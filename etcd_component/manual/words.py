@@ -4,13 +4,14 @@ import functools
 import re
 from typing import Final
 
-_FILLERS: Final = re.compile(
+WORD: Final = re.compile(r"\d+(?:\.\d+)+|\w+", re.ASCII)
+FILLERS: Final = re.compile(
     r"a|an|and|any|are|as|at|be|been|but|by|can|could|did|do|does|for|from|get|gets|got|has|have"
     r"|how|i|if|in|into|is|it|its|keeps|me|my|of|on|or|our|please|s|should|that|the|there|this|to"
     r"|use|using|want|was|we|were|what|when|where|which|why|will|with|would|you|your"
     r"|about|also|completely|go|goes|just|properly|really|safely|so|some|too|very|went"
 )
-_SPELLINGS: Final = {
+SPELLINGS: Final = {
     r"can['\u2019]?t|cannot|unable|\w+n['\u2019]t|wont": "not",
     r"e-?mails?": "mail",
     r"air[- ]?gap(?:ped)?": "airgapped",
@@ -46,7 +47,14 @@ _SPELLINGS: Final = {
     r"removal": "remove",
 }
 """Other ways to write the same word."""
-_SPELLING: Final = re.compile(rf"\b(?:{'|'.join(f'({each})' for each in _SPELLINGS)})\b")
+SPELLING: Final = re.compile(rf"\b(?:{'|'.join(f'({each})' for each in SPELLINGS)})\b", re.ASCII)
+ENDINGS: Final = (
+    re.compile(r"(?<=..)(?<![su])s$"),
+    re.compile(r"(?<=....)(ment|ly)$|(?<=...t)ion$|(?<=...)(ing|i?ed|ie|e|y)$"),
+    re.compile(r"(?<=....)(at|e)$"),
+    re.compile(r"(?<=..([a-z]))\1$"),
+)
+"""What is cut off a word, in this order, to get its stem."""
 
 SYNONYMS: Final = (
     "machine node host server vm member instance",
@@ -73,6 +81,7 @@ SYNONYMS: Final = (
     "raise increase higher",
     "reduce shrink reclaim lower free",
     "large big huge",
+    "grow accumulate pile",
     "address ip hostname",
     "zone datacenter site region rack",
     "reboot restart",
@@ -87,7 +96,7 @@ SYNONYMS: Final = (
     "corrupt damaged inconsistent",
     "authentication rbac login",
     "password credentials",
-    "memory ram oom",
+    "memory ram oom oomkilled",
     "disk ssd storage volume partition",
     "os distribution",
     "bastion jump proxyjump",
@@ -113,13 +122,13 @@ SYNONYMS: Final = (
 
 def words(text: str) -> list[str]:
     """The words as they are written, in lower case. A version is one word."""
-    return re.findall(r"\d+(?:\.\d+)+|\w+", text.lower())
+    return WORD.findall(text.lower())
 
 
 def terms(text: str) -> list[str]:
     """The stems of the words that carry meaning, in their order."""
-    usual = ["", *_SPELLINGS.values()]
-    text = _SPELLING.sub(lambda found: usual[found.lastindex or 0], text.lower())
+    usual = ["", *SPELLINGS.values()]
+    text = SPELLING.sub(lambda found: usual[found.lastindex or 0], text.lower())
     return list(filter(None, map(_stem, words(text))))
 
 
@@ -142,10 +151,10 @@ def _groups() -> list[list[str]]:
 
 @functools.cache
 def _stem(word: str) -> str:
-    if _FILLERS.fullmatch(word):
+    if FILLERS.fullmatch(word):
         return ""
     if not word.isalpha():
         return word
-    word = re.sub(r"(?<=..)(?<![su])s$", "", word)
-    word = re.sub(r"(?<=....)(ment|ly)$|(?<=...t)ion$|(?<=...)(ing|i?ed|ie|e|y)$", "", word)
-    return re.sub(r"(?<=..)([a-z])\1$", r"\1", re.sub(r"(?<=....)(at|e)$", "", word))
+    for ending in ENDINGS:
+        word = ending.sub("", word)
+    return word

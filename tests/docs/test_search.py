@@ -1,83 +1,10 @@
-"""Questions in the words of operators find their answers with `etcd-cluster help`.
-
-They are short phrases in the vocabulary of public reports about etcd and Patroni. The pages that
-count as answers are model-labelled. If one fails, first add the missing words to its page.
-"""
+"""Questions in the words of operators find their answers with `etcd-cluster help`."""
 
 import pytest
 
-from etcd_component.manual import entries, log_lines, topics, words
+from etcd_component.manual import entries, log_lines, topics, typos, words
 from etcd_component.manual.search import search
-
-FIRST = {
-    "no space left": "full-disk",
-    "server crashed": "dead-machine",
-    "restore backup": "restore",
-    "connect patroni": "patroni",
-    "update etcd": "versions",
-    "email alerts": "set-up-monitoring",
-    "kernel patching": "reboot",
-    "database space exceeded": "defrag",
-    "company CA": "certificates",
-    "Patroni cannot reach etcd": "troubleshooting",
-    "etcd is slow": "troubleshooting",
-    "air gapped": "closed-networks",
-    "offline install": "closed-networks",
-    "no quorum": "on-call",
-    "connection refused": "troubleshooting",
-    "failed to get list of machines": "troubleshooting",
-    "waiting on etcd": "troubleshooting",
-    "404 page not found": "troubleshooting",
-    "no route to host": "troubleshooting",
-    "context deadline exceeded": "troubleshooting",
-    "apply request took too long": "troubleshooting alerts",
-    "request timed out": "troubleshooting",
-    "frequent leader elections": "troubleshooting alerts",
-    "db size growing": "defrag",
-    "defrag periodically": "defrag",
-    "recover from quorum loss": "restore on-call",
-    "cluster is unhealthy": "on-call",
-    "replace failed member": "dead-machine",
-    "network partition": "troubleshooting",
-    "corrupted data directory": "dead-machine",
-    "disaster recovery": "restore",
-    "firewall ports 2379 2380": "nodes",
-    "leader demoted when etcd is down": "patroni troubleshooting on-call",
-    "scale up etcd": "members",
-    "change node ip": "members",
-    "certs expired": "certificates",
-    "member has already been bootstrapped": "troubleshooting dead-machine",
-    "reprovision a machine": "dead-machine members",
-    "one etcd for multiple patroni clusters": "patroni sizing",
-    "two datacenters": "sizing",
-    "single node to three nodes": "members",
-    "certificate signed by unknown authority": "troubleshooting",
-    "forgot root password": "access",
-    "accidentally deleted keys": "restore",
-    "increase quota-backend-bytes": "defrag",
-    "add SAN to certificate": "certificates configuration",
-    "postgres went read-only": "on-call troubleshooting",
-    "power outage all nodes": "reboot on-call dead-machine",
-    "ssh jump host": "nodes state new-project closed-networks",
-    "remove etcd completely": "destroy",
-    "failed to update leader lock": "troubleshooting",
-    "patroni waiting on etcd": "troubleshooting",
-    "freepages: failed to get all reachable pages": "troubleshooting",
-    "two of three nodes permanently lost": "restore",
-    "decommission one server": "members",
-    "go from 3 to 5 nodes": "members",
-    "can I run etcd on the same hosts as postgres": "sizing",
-    "OS patching without downtime": "reboot",
-    "selinux denied": "nodes",
-    "Permission denied (publickey)": "nodes",
-    "migrate from pigsty": "from-pigsty",
-    "force-new-cluster": "restore",
-    "PITR": "restore",
-    "transfer leadership": "members",
-    "certificate is valid for 127.0.0.1, not 10.0.0.5": "troubleshooting",
-    "Dec 21 07:41:09 db-1 patroni[812]: INFO: waiting on etcd": "troubleshooting",
-}
-"""By each question, the pages of which one must come first."""
+from tests.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 
 @pytest.fixture(scope="module")
@@ -97,30 +24,68 @@ def test_the_answer_comes_first(question, sections):
     assert answers(question, sections)[0] in FIRST[question].split()
 
 
+@pytest.mark.parametrize("line", LOG_LINES, ids=LOG_LINES.values())
+def test_a_log_line_finds_its_section(line, sections):
+    assert search(line, sections)[0].place.topic == f"troubleshooting/{LOG_LINES[line]}"
+
+
+def test_each_explained_message_is_found_in_a_line_of_json(sections):
+    assert len(sections.messages) > 100
+    for message in sections.messages:
+        best = search(json_line(message), sections)[0]
+        (entry,) = (each for each in sections.entries if each.place == best.place)
+        assert any(f" {message} " in each.phrase for each in (*entry.names, *entry.body)), message
+
+
+def test_of_an_unknown_line_of_json_only_the_message_and_the_error_count(sections):
+    line = json_line("lease of 10.10.10.10:2379", error="expired", stacktrace="restore backup")
+    assert search(line, sections) == search("lease of expired", sections) != []
+
+
+@pytest.mark.parametrize("typed", TYPOS)
+def test_a_typo_changes_no_result(typed, sections):
+    assert search(typed, sections) == search(TYPOS[typed], sections) != []
+
+
+@pytest.mark.parametrize("text", ["doesn't", "pool", "bumping", "restoring", "xyzzy", "node10"])
+def test_a_word_that_is_no_typo_stays(text, sections):
+    assert typos.corrected(text, sections.terms, sections.vocabulary) == text
+
+
+def test_a_topic_is_the_first_hit_for_its_name(sections):
+    """The command shows a topic without a search, and the site must agree with it."""
+    searched = {each.place for each in sections.entries}
+    places = {name: place for name in topics.names() if (place := topics.find(name)) in searched}
+    assert {"restore", "glossary"} <= places.keys()
+    assert {name: search(name, sections)[0].place for name in places} == places
+
+
 @pytest.mark.parametrize(
     ("typed", "message"),
     [
         ("Request to server https://db-1:2379 failed: Connection refused", "connection refused"),
         ("warn: apply request took too long, 310ms", "apply request took too long"),
         ("certificate is valid for db-1, not db-2", "certificate is valid for"),
+        ("etcdserver: permission denied", "permission denied"),
         ("ssh permission denied", None),
         ("etcd-cluster up prod hangs", None),
         ("why does nothing listen on 127.0.0.1:2379 of my node", None),
     ],
 )
 def test_a_log_line_is_reduced_to_its_last_known_message(typed, message):
-    assert log_lines.known_message(typed) == message
+    is_log_line = bool(log_lines.LOG_LINE.search(typed.lower()))
+    assert log_lines.known_message(typed, log_lines.messages(), is_log_line=is_log_line) == message
 
 
 def test_the_name_of_an_alert_finds_its_runbook(sections):
-    alerts = [each for each in sections if each.place.topic.startswith("alerts/etcd")]
+    alerts = [each for each in sections.entries if each.place.topic.startswith("alerts/etcd")]
     assert alerts
     for alert in alerts:
         assert search(alert.names[0].text, sections)[0].place == alert.place
 
 
 def test_the_changelog_and_the_pages_for_contributors_are_not_searched(sections):
-    searched = {section.place.page.topic for section in sections}
+    searched = {section.place.page.topic for section in sections.entries}
     assert searched.isdisjoint({"changelog", "contribute", "architecture", "tested", "index"})
 
 

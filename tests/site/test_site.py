@@ -9,8 +9,10 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from etcd_component.manual import former_pages, index, pages
+from etcd_component.manual import entries, former_pages, index, pages
 from etcd_component.manual.pages import ROOT
+from etcd_component.manual.search import search
+from tests.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 PHONE = {"width": 375, "height": 700}
 BUILD_OTHER_PAGES = """\
@@ -74,29 +76,58 @@ def test_a_search_for_the_error_of_a_full_database_leads_to_the_cure(tab, site, 
     tab.keyboard.press("Enter")
     tab.locator("ul.search a").first.click()
     tab.wait_for_url(re.compile("/docs/"))
-    assert "/troubleshooting.html#database-space-exceeded" in tab.url
+    assert "/defrag.html#cure-database-space-exceeded-nospace" in tab.url
     assert "etcd-cluster defrag" in tab.locator(":target").inner_text()
 
 
-@pytest.mark.parametrize(
-    ("question", "topic"),
-    [
-        ("company CA", "certificates"),
-        ("corporate pki", "certificates"),
-        ("Patroni cannot reach etcd", "troubleshooting"),
-        ("etcd is slow", "troubleshooting"),
-        ("connection refused", "troubleshooting"),
-        ("air gapped", "closed-networks"),
-        ("offline install", "closed-networks"),
-        ("no quorum", "on-call"),
-    ],
-)
-def test_a_search_has_the_answer_first_and_only_pages_for_operators(tab, question, topic):
-    tab.goto(f"search.html?q={question}")
-    tab.get_by_role("heading", name="Search Results").wait_for()
-    found = tab.locator("ul.search a").evaluate_all("links => links.map(link => link.pathname)")
-    assert found[0].endswith(f"/{topic}.html")
-    assert [path for path in found if re.search("(?i)changelog|contributing", path)] == []
+def link_of(hit):
+    return f"{html(hit.place.page.path)}#{hit.place.anchor}".removesuffix("#")
+
+
+def test_the_site_and_the_command_give_the_same_results(tab):
+    searched = entries.read()
+    questions = [
+        *FIRST,
+        *LOG_LINES,
+        *TYPOS,
+        *(question for question, _ in index.questions()),
+        *(page.topic for page in pages.by_path().values()),
+        *map(json_line, searched.messages[::3]),
+        *(word[0] + word[2] + word[1] + word[3:] for word in searched.vocabulary[::60] if word[2:]),
+        *("", "the", "(*", "constructor", "__proto__", "xyzzy", "Größe café", "can\u2019t connect"),
+    ]
+    tab.goto("search.html")
+    on_site = tab.evaluate("questions => questions.map(search)", questions)
+    for question, found in zip(questions, on_site, strict=True):
+        hits = search(question, searched)
+        expected = [
+            {"link": link_of(hit), "title": hit.title, "passage": hit.passage} for hit in hits
+        ]
+        assert found == expected, question
+    assert sum(map(bool, on_site)) > 200
+
+
+def test_a_pasted_line_with_a_typo_shows_links_to_sections(tab):
+    line = json_line("prober found high clokc drift")
+    tab.goto("/")
+    tab.get_by_placeholder("Search").fill(line)
+    tab.keyboard.press("Enter")
+    links = tab.locator("ul.search a")
+    links.first.wait_for()
+    shown = links.evaluate_all("links => links.map(link => link.getAttribute('href'))")
+    assert shown == [*map(link_of, search(line, entries.read()))]
+    links.first.click()
+    tab.wait_for_url(re.compile("/docs/"))
+    assert "timedatectl" in tab.locator("section:has(> :target)").inner_text()
+
+
+def test_a_question_without_an_answer_is_repeated_as_plain_text(tab):
+    tab.goto("search.html?q=<xyzzy>")
+    assert 'nothing about "<xyzzy>"' in tab.locator("#search-summary").inner_text()
+
+
+def test_the_site_has_no_other_search(site):
+    assert [file.name for file in site.rglob("search*")] == ["search.html"]
 
 
 def test_the_menu_of_a_phone_has_every_page_in_the_order_of_the_index(tab):

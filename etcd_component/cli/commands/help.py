@@ -17,7 +17,6 @@ from etcd_component.manual.search import definitions, search
 from etcd_component.model.errors import ReportedError
 
 _NARROWEST, _WIDEST = 40, 100
-_HITS: Final = 7
 _USAGE: Final = """\
 etcd-cluster help TOPIC           shows a page
 etcd-cluster help TOPIC/SECTION   shows one of its sections
@@ -75,7 +74,7 @@ def _page(place: topics.Place, typed: str, width: int) -> str:
 
 
 def _results(typed: str, width: int) -> str:
-    if not (hits := search(typed, entries.read())[:_HITS]):
+    if not (hits := search(typed, entries.read())):
         similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
         advice = (
             f"Did you mean `etcd-cluster help {similar[0]}`?" if similar else "Try other words."

@@ -151,8 +151,12 @@ def test_other_words_are_searched_for(shown, words, found):
     assert (sorted(topics) if words == "limits" else topics) == found
 
 
-def test_a_mistyped_topic_gets_a_suggestion(shown):
-    assert "`etcd-cluster help space`?" in shown("spcae", status=1)
+def test_a_mistyped_topic_is_the_first_hit(shown):
+    assert re.findall(r"etcd-cluster help (\S+)", shown("spcae"))[0] == "space"
+
+
+def test_a_mistyped_topic_that_is_not_searched_gets_a_suggestion(shown):
+    assert "`etcd-cluster help changelog`?" in shown("chnagelog", status=1)
 
 
 @pytest.mark.parametrize(
