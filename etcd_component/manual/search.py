@@ -68,7 +68,11 @@ class _Question:
         for term in terms:
             having = sum(_match(term, entry.counts) for entry in entries)
             # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
-            rarity[term] = min(math.log(1 + len(entries) / having), WEIGHTS.rarest) if having else 1
+            # Nor must a number, which is mostly the reader's version or count of nodes.
+            is_telling = having and not term[0].isdigit()
+            rarity[term] = (
+                min(math.log(1 + len(entries) / having), WEIGHTS.rarest) if is_telling else 1
+            )
         self.weights = {term: each / sum(rarity.values()) for term, each in rarity.items()}
         self.related = {*terms}.union(*map(words.synonyms, terms))
 

@@ -10,9 +10,11 @@ FILLERS: Final = re.compile(
     r"|how|i|if|in|into|is|it|its|keeps|me|my|of|on|or|our|please|s|should|that|the|there|this|to"
     r"|use|using|want|was|we|were|what|when|where|which|why|will|with|would|you|your"
     r"|about|also|completely|go|goes|just|properly|really|safely|so|some|too|very|went"
+    r"|after|during|even|instead|issue|much|problem|question|sudden|suddenly|though|while"
 )
 SPELLINGS: Final = {
     r"can['\u2019]?t|cannot|unable|\w+n['\u2019]t|wont": "not",
+    r"(?:fail(?:ing|ed|s)?|refuses) to start|start(?:up)? fail\w*": "not start",
     r"e-?mails?": "mail",
     r"air[- ]?gap(?:ped)?": "airgapped",
     r"data[- ]?cent(?:er|re)s?|dc": "datacenter",
@@ -59,6 +61,8 @@ ENDINGS: Final = (
 SYNONYMS: Final = (
     "machine node host server vm member instance",
     "dead died crashed broken failed down",
+    "crash panic fatal",
+    "flood spam",
     "lost forgot forgotten gone deleted wiped",
     "backup snapshot dump",
     "restore recover",
@@ -76,7 +80,7 @@ SYNONYMS: Final = (
     "downgrade rollback",
     "undo revert rollback",
     "previous earlier older former",
-    "renew rotate regenerate extend",
+    "renew rotate regenerate reissue extend",
     "change modify edit reset tune",
     "raise increase higher",
     "reduce shrink reclaim lower free",

@@ -100,7 +100,8 @@ class Question {
     this.related = new Set([...all, ...all.flatMap(synonyms)]);
     const rarities = this.terms.map((term) => {
       const having = sum(ENTRIES.map((entry) => this.match(term, entry.counts)));
-      return having ? Math.min(Math.log(1 + ENTRIES.length / having), WEIGHTS.rarest) : 1;
+      const isTelling = having && !/^\d/.test(term);
+      return isTelling ? Math.min(Math.log(1 + ENTRIES.length / having), WEIGHTS.rarest) : 1;
     });
     this.weights = rarities.map((each) => each / sum(rarities));
   }
