@@ -140,7 +140,7 @@ compile_quickly() {
 	export CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=2GiB GOFLAGS="${GOFLAGS:-} -trimpath -gcflags=all=-dwarf=false"
 }
 
-# The lab builds etcd with Go. Asked for here, where a person is told how to cure its absence.
+# For the programs that tests build. Asked for here, where a person is told how to cure its absence.
 add_go_to_path() {
 	_go=$("$root/dev/engine/get-go")
 	PATH="$PATH:$(dirname "$_go")"

@@ -33,16 +33,15 @@ refuse_lab_salt() {
 			"Delete that line; Pulumi then writes one for your own passphrase."
 }
 
-# The client of the version that a cluster gets unless told otherwise, from the lab's own archive.
+# The client of the newest release in the lab's own archive.
 unpack_client() (
 	[ ! -d "$lab/client" ] || exit 0
 	locked "$lab/client"
 	[ ! -d "$lab/client" ] || exit 0
-	version=$(cd "$root" && "$venv/bin/python" -c 'from dev.lab.releases import VERSIONS; print(VERSIONS[0])')
+	newest=$(printf '%s\n' "$lab"/archive/v*/*.tar.gz | sort -V | tail -n 1)
 	rm -rf "$lab/client.new" # of a run that was killed; the lock is ours
 	mkdir "$lab/client.new"
-	cat "$lab/archive/v$version"/*.tar.gz |
-		tar -xzf - -C "$lab/client.new" --strip-components=1 --wildcards '*/etcdctl' '*/etcdutl'
+	tar -xzf "$newest" -C "$lab/client.new" --strip-components=1 --wildcards '*/etcdctl' '*/etcdutl'
 	mv "$lab/client.new" "$lab/client"
 )
 
@@ -109,7 +108,6 @@ require_alone() {
 # start_lab STACK : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
 start_lab() {
 	require_alone "$1"
-	add_go_to_path
 	_nodes=$(lab_nodes "$1")
 	# A mistyped address, such as 10.10.10.120, would start a hundred.
 	[ "${_nodes:-1}" -le 30 ] ||

@@ -13,5 +13,6 @@ config:
         10.10.10.14: { etcd_seq: 5 }
       vars:
         etcd_cluster: etcd
+        etcd_version: 3.7.3
         etcd_backup: true
         etcd_defrag: true

@@ -11,5 +11,6 @@ config:
         10.10.10.12: { etcd_seq: 3 }
       vars:
         etcd_cluster: etcd
+        etcd_version: 3.7.3
         etcd_backup: true
         etcd_defrag: true

@@ -80,7 +80,9 @@ class Site:
         stack = yaml.safe_load(lab_stack_text(SIZES[size], self.lab.naming.subnet))
         inventory: dict[str, Any] = stack["config"]["etcd:inventory"]
         for group in inventory.values():
-            kept = {key: value for key, value in group["vars"].items() if key not in self.omitted}
+            # The measurements begin with the default release, so that there is one to upgrade to.
+            omitted = {"etcd_version", *self.omitted}
+            kept = {key: value for key, value in group["vars"].items() if key not in omitted}
             group["vars"] = kept | changed
             for seq, variables in (hosts or {}).items():
                 group["hosts"][self.lab.address(seq - 1)] = {"etcd_seq": seq, **variables}

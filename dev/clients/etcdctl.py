@@ -124,8 +124,9 @@ class EtcdctlClient:
 
 
 def unpack_etcdctl(lab: Lab, directory: Path) -> Path:
-    """Unpack etcdctl from the lab's archive; return its path."""
-    (archive,) = (lab.home / "archive" / f"v{VERSIONS[0]}").glob("*.tar.gz")
+    """Unpack the etcdctl of the default release, or else of another; return its path."""
+    served = (lab.home / "archive" / f"v{version}" for version in VERSIONS)
+    (archive,) = next(filter(Path.is_dir, served)).glob("*.tar.gz")
     with tarfile.open(archive) as packed:
         (etcdctl,) = (file for file in packed.getmembers() if Path(file.name).name == "etcdctl")
         directory.mkdir(parents=True, exist_ok=True)

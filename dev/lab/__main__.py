@@ -32,9 +32,14 @@ def _arguments() -> argparse.ArgumentParser:
     up = actions.add_parser("up", help="start N nodes")
     up.add_argument("count", metavar="N", type=int)
     up.add_argument("--monitor", action="store_true", help="also start node 20 for a monitor")
-    up.add_argument(
-        "--stack-file", type=Path, help="build only the default etcd, and those that the file names"
+    chosen = up.add_mutually_exclusive_group()
+    chosen.add_argument(
+        "--etcd",
+        action="append",
+        choices=releases.ASCENDING,
+        help="build and serve this release; may be repeated (default: all of them)",
     )
+    chosen.add_argument("--stack-file", type=Path, help="build the releases that this stack needs")
     actions.add_parser("down", help="remove the lab without a trace")
     for name, what in (
         ("kill", "kill a node, as a power failure does"),
@@ -104,17 +109,16 @@ def _line(node: Node) -> str:
     return f"{node.name:8} {node.address:15} {state:5} {faults}".rstrip()
 
 
-def _versions(stack_file: Path | None) -> tuple[str, ...]:
-    if stack_file is None:
-        return releases.VERSIONS
-    text = stack_file.read_text(encoding="utf-8")
-    return tuple(each for each in releases.VERSIONS if each == releases.DEFAULT or each in text)
+def _versions(arguments: argparse.Namespace) -> tuple[str, ...]:
+    if arguments.stack_file:
+        return releases.of_stack(arguments.stack_file.read_text(encoding="utf-8"))
+    return tuple(arguments.etcd or releases.VERSIONS)
 
 
 def _act(lab: Lab, arguments: argparse.Namespace) -> None:
     match arguments.action:
         case "up":
-            lab.up(arguments.count, versions=_versions(arguments.stack_file))
+            lab.up(arguments.count, versions=_versions(arguments))
             if arguments.monitor:
                 lab.up_with_monitor()
             _status(lab, as_json=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gzip
 import hashlib
 import platform
-import shutil
+import re
 import tarfile
 import tempfile
 from pathlib import Path
@@ -23,9 +23,13 @@ ASCENDING = tuple(minor.tested_release for minor in minors.SUPPORTED.values())
 """One release of each minor version, oldest first."""
 
 DEFAULT = minors.DEFAULT.tested_release
+"""The release of a cluster without `etcd_version`."""
+
+RECOMMENDED = minors.RECOMMENDED.tested_release
+"""The release that the lab's stacks name, and so the only one that a first `make up` builds."""
 
 VERSIONS = (DEFAULT, *(version for version in ASCENDING if version != DEFAULT))
-"""The version that `make up` installs comes first; the others are for upgrade tests."""
+"""The releases that a stack on the lab can have, the default first."""
 
 OLDEST = "3.6.0"
 """It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
@@ -51,6 +55,7 @@ GO_ENVIRONMENT = {
 # Change it when the recipe below changes what is in an archive.
 _RECIPE = "1"
 _MODULES = Path(__file__).parent / "etcd"
+_GET_GO = Path(__file__).parents[1] / "engine" / "get-go"
 _PROGRAMS = {
     "etcd": "go.etcd.io/etcd/server/v3",
     "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
@@ -66,6 +71,20 @@ def beside_default(step: int) -> str:
         message = f"no supported minor version comes {'after' if step > 0 else 'before'} {DEFAULT}."
         raise LabError(message)
     return ASCENDING[position]
+
+
+def of_stack(text: str) -> tuple[str, ...]:
+    """Return the releases that a stack file names, and the default if a cluster names none.
+
+    The text is searched and not parsed, because `make up` asks before it has installed PyYAML.
+    """
+    text = re.sub("#.*", "", text)
+    wanted = {*re.findall(r"\d+(?:\.\d+)+", text)}
+    clusters = max(1, text.count("etcd_cluster"), len(re.findall(r"etcd_seq: *1\b", text)))
+    if text.count("etcd_version") < clusters:
+        wanted.add(DEFAULT)
+    # A stack that has its etcd from another source still gets the lab's etcdctl.
+    return tuple(each for each in VERSIONS if each in wanted) or (RECOMMENDED,)
 
 
 def architecture() -> str:
@@ -90,40 +109,49 @@ def ensure(version: str, say: Callable[[str], None], arch: str = "") -> Path:
     `arch` defaults to this host's. Raises LabError when there is no Go, or the build fails.
     """
     arch = arch or architecture()
-    modules = _MODULES / version
-    recipe = hashlib.sha256(_RECIPE.encode())
-    for name in ("go.mod", "go.sum"):
-        recipe.update((modules / name).read_bytes())
 
     def build(target: Path) -> None:
-        say(f"etcd {version}: building from its Go modules (once, takes about 30 s)")
+        say(f"etcd {version}: building from its Go modules (once, takes about a minute)")
         with tempfile.TemporaryDirectory(prefix="etcd-lab-build-") as scratch:
-            _compile(version, modules, Path(scratch), arch)
+            _compile(version, Path(scratch), arch)
             _pack(version, Path(scratch), target, arch)
 
-    return cache.cached(f"etcd/v{version}-linux-{arch}-{recipe.hexdigest()[:12]}", build)
+    return cache.cached(_cache_entry(version, arch), build)
 
 
-def _compile(version: str, modules: Path, target: Path, arch: str) -> None:
-    if shutil.which("go") is None:
-        message = (
-            "Go is not installed, so etcd cannot be built: install a current Go and put it in PATH."
-        )
-        raise LabError(message)
-    for program, package in _PROGRAMS.items():
-        # The user's GOFLAGS or go.work must not change the archive.
-        run(
-            [
-                *("go", "build", "-mod=readonly", "-buildvcs=false", "-ldflags=-s -w"),
-                *("-o", str(target / program), package),
-            ],
-            cwd=modules,
-            extra_environment=GO_ENVIRONMENT | {"GOARCH": arch},
-        )
+def fetch(version: str) -> None:
+    """Download the Go modules of a release, unless it is built already. Raises LabError."""
+    if not (cache.cache_home() / _cache_entry(version, architecture())).is_dir():
+        # Go fetches only as many modules at a time as it has processors.
+        _go(version, "list", "-deps", GOMAXPROCS="16")
+
+
+def _cache_entry(version: str, arch: str) -> str:
+    recipe = hashlib.sha256(_RECIPE.encode())
+    for name in ("go.mod", "go.sum"):
+        recipe.update((_MODULES / version / name).read_bytes())
+    return f"etcd/v{version}-linux-{arch}-{recipe.hexdigest()[:12]}"
+
+
+def _go(version: str, *words: str, **variables: str) -> None:
+    go = run([str(_GET_GO)]).strip()
+    # The user's GOFLAGS or go.work must not change the archive.
+    run(
+        [go, *words, "-mod=readonly", "-buildvcs=false", *_PROGRAMS.values()],
+        cwd=_MODULES / version,
+        extra_environment=GO_ENVIRONMENT | variables,
+    )
+
+
+def _compile(version: str, target: Path, arch: str) -> None:
+    # In one run, Go links one program while it compiles the others.
+    _go(version, "build", "-ldflags=-s -w", "-o", f"{target}/", GOARCH=arch)
+    (target / "server").rename(target / "etcd")
     if arch != architecture():
         return
     output = run([str(target / "etcd"), "--version"])
     if f"etcd Version: {version}\n" not in output:
+        modules = _MODULES / version
         message = f"the etcd built for {version} reports {output.splitlines()[0]!r}: see {modules}."
         raise LabError(message)
 
