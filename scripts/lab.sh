@@ -105,14 +105,28 @@ require_alone() {
 	done
 }
 
-# start_lab STACK : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
-start_lab() {
+# check_lab STACK : ends unless the stack can run on a lab here. Builds nothing, and sets $python.
+check_lab() {
 	require_alone "$1"
 	_nodes=$(lab_nodes "$1")
 	# A mistyped address, such as 10.10.10.120, would start a hundred.
 	[ "${_nodes:-1}" -le 30 ] ||
 		fail "stacks/Pulumi.$1.yaml has the address of node $((_nodes + 9)), and the lab has 10 to 39. Correct the address."
-	python -m dev.lab --lab "$lab_name" up "${_nodes:-1}" --stack-file "$root/stacks/Pulumi.$1.yaml" ${MONITOR:+--monitor} >&2
+	find_python || { (check_python) && find_python; } ||
+		fail "The lab also needs root on Debian. Or try it in a privileged container, with Docker or Podman: make container"
+	"${python:?}" -m dev.demo.prepare check
+}
+
+# build_lab STACK : fills the caches with all that the stack needs. After check_lab.
+build_lab() {
+	"$python" -m dev.demo.prepare build "stacks/Pulumi.$1.yaml"
+}
+
+# start_lab STACK : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
+start_lab() {
+	_nodes=$(lab_nodes "$1")
+	python -m dev.demo.briefly nodes /dev/null \
+		python -m dev.lab --lab "$lab_name" up "${_nodes:-1}" --stack-file "stacks/Pulumi.$1.yaml" ${MONITOR:+--monitor} >&2
 	[ -z "${PATRONI:-}" ] || servers declare "$1"
 	! names_servers "$1" || servers boot "$1"
 	unpack_client # a shell of a former lab still has it on its PATH
@@ -128,7 +142,7 @@ has_lab_stack() {
 create_lab_stack() (
 	! has_lab_stack "$1" || exit 0
 	locked "$lab/state"
-	has_lab_stack "$1" || pulumi stack init "$1" >&2
+	has_lab_stack "$1" || pulumi stack init "$1" >/dev/null
 )
 
 # With the machines goes the state that describes them.

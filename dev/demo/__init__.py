@@ -1,1 +1,1 @@
-"""The database servers of `make up PATRONI=1`."""
+"""The phases of `make up` on the lab, and the database servers of `make up PATRONI=1`."""

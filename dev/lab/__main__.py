@@ -71,10 +71,7 @@ def _arguments() -> argparse.ArgumentParser:
 
 def _check() -> int:
     problems = check.problems()
-    for problem in problems:
-        _say(problem)
-    if not problems:
-        _say("A lab can run here.")
+    _say("\n".join([*problems, check.CONTAINER]) if problems else "A lab can run here.")
     return 1 if problems else 0
 
 
@@ -152,7 +149,7 @@ def main() -> int:
     if arguments.action == "check":
         return _check()
     if os.geteuid() != 0:
-        print(check.NOT_ROOT, file=sys.stderr)
+        print(check.NOT_ROOT, check.CONTAINER, sep="\n", file=sys.stderr)
         return 1
     try:
         _act(Lab.named(arguments.lab, arguments.subnet, say=_say), arguments)

@@ -29,6 +29,7 @@ _PACKAGES = {
 }
 
 NOT_ROOT = "You are not root, and nodes need namespaces, mounts and a bridge: run it with sudo -E."
+CONTAINER = "Or try the lab in a privileged container, with Docker or Podman: make container"
 
 
 def problems() -> list[str]:
@@ -41,6 +42,13 @@ def problems() -> list[str]:
     if not missing_packages():
         problems += [*_namespaces(), *_iptables()]
     return problems
+
+
+def require(say: Callable[[str], None]) -> None:
+    """Install missing packages. Raises LabError with all reasons why a lab cannot run here."""
+    install_packages(say)
+    if found := problems():
+        raise LabError("\n".join([*found, CONTAINER]))
 
 
 def missing_packages() -> list[str]:
@@ -126,7 +134,7 @@ def _namespaces() -> list[str]:
         return []
     reason = result.stderr.strip().replace("\n", " ") or "no reason given"
     problem = f"Namespaces, bridges or overlays on {HOME} cannot be created"
-    return [f"{problem} ({reason}): use a machine, not a container."]
+    return [f"{problem} ({reason}): a container needs privileges, and a volume at that path."]
 
 
 def _iptables() -> list[str]:

@@ -156,7 +156,7 @@ class Lab:
         if not 1 <= count <= LAST_NUMBER - FIRST_NUMBER + 1:
             message = f"a lab has 1 to {LAST_NUMBER - FIRST_NUMBER + 1} nodes, not {count}."
             raise LabError(message)
-        self._require_machine()
+        check.require(self.say)
         with runlock.locked(self.naming):
             with ThreadPoolExecutor() as pool:
                 # They are independent: one waits for the network while the other uses the CPU.
@@ -189,7 +189,7 @@ class Lab:
         It runs another Debian than the others, and stays until it is removed. The first time, its
         system is built.
         """
-        self._require_machine()
+        check.require(self.say)
         with runlock.locked(self.naming):
             disk.select_system(self.naming, monitor.NUMBER, monitor.NAME)
             self._start_all([monitor.NUMBER])
@@ -205,7 +205,7 @@ class Lab:
 
     def up_with_system(self, system: str, *numbers: int) -> None:
         """Have these nodes running with a system, such as a release of Debian."""
-        self._require_machine()
+        check.require(self.say)
         with runlock.locked(self.naming):
             for number in numbers:
                 disk.select_system(self.naming, number, system)
@@ -244,7 +244,7 @@ class Lab:
     def start(self, *which: int | str) -> None:
         """Boot nodes that are down, with their disks, and wait for sshd; running ones stay."""
         numbers = [*map(self._existing, which)]
-        self._require_machine()
+        check.require(self.say)
         with runlock.locked(self.naming):
             self._start_all(numbers)
 
@@ -369,12 +369,6 @@ class Lab:
             delay.remove(self.naming, number)
             if milliseconds:
                 delay.add(self.naming, number, milliseconds)
-
-    def _require_machine(self) -> None:
-        check.install_packages(self.say)
-        problems = check.problems()
-        if problems:
-            raise LabError("\n".join(problems))
 
     def _prepare(self) -> None:
         naming = self.naming
