@@ -7,7 +7,7 @@ tests take `nodes`, which are clean machines, and create clusters of their own t
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 import pytest
@@ -18,6 +18,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.cache import locked
 from dev.lab.monitor import NUMBER as MONITOR
+from dev.lab.releases import RECOMMENDED
 from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import processes
 from tests.conftest import lab_of_this_process, live_unit
@@ -71,14 +72,25 @@ def _sort_key(item: pytest.Item) -> tuple[str, int, int]:
     )
 
 
+def systems_for(files: Iterable[Path]) -> dict[str, object]:
+    """Return the arguments of `Lab.up` for a run of these test files.
+
+    The story alone, as in `make test`, gets what `make up` has built. Any other live test gets two
+    releases of Debian, and all of etcd.
+    """
+    if {file.name for file in files if file.parent == Path(__file__).parent} == {"test_story.py"}:
+        return {"versions": (RECOMMENDED,)}
+    return {"mixed": True}
+
+
 @pytest.fixture(scope="session")
-def lab(lab_or_fail: None) -> Iterator[Lab]:
-    """Five running nodes, with two releases of Debian; only one run has them at a time."""
+def lab(lab_or_fail: None, request: pytest.FixtureRequest) -> Iterator[Lab]:
+    """Five running nodes; only one run has them at a time."""
     with locked(Path(f"/run/lock/etcd-lab-live-{LAB}.lock")):
         lab = Lab.named(LAB, SUBNET, say=print)
         lab.down()
         try:
-            lab.up(NODES, mixed=True)
+            lab.up(NODES, **systems_for(item.path for item in request.session.items))
             remember_as_clean(lab)
             yield lab
         finally:

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
+from dev.lab.releases import RECOMMENDED
 from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
@@ -26,6 +27,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
     variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
+    variables["etcd_version"] = RECOMMENDED
     stack = project.stack(inventory(nodes, 3, **variables))
     assert "Cluster etcd: a new cluster" in stack.save_plan().text
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text

@@ -7,6 +7,7 @@ import pytest
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import processes, shell
+from etcd_component.model.releases import recommended
 from etcd_component.remote_agent import agent_file
 from tests.live.conftest import Connect
 
@@ -22,9 +23,10 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
 ) -> None:
     count = SIZES[name]
     stack = project.committed(name)
-    stack.up()
+    assert "warning" not in stack.up().text
 
     client = connect(stack)
+    assert {status["version"] for status in client.statuses()} == {recommended()}
     client.assert_one_healthy_cluster(*(f"etcd-{seq}" for seq in range(1, count + 1)))
     members = client.members()
     assert [members[f"etcd-{seq}"]["clientURLs"] for seq in range(1, count + 1)] == [

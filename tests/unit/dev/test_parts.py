@@ -8,6 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from dev.lab.releases import RECOMMENDED
+from tests.live.conftest import systems_for
+
 ROOT = Path(__file__).parents[3]
 STUBS = {
     ".venv/bin/python": 'echo "$@"',
@@ -71,6 +74,17 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
 
 def test_the_default_and_the_rest_are_every_file_once(run):
     assert sorted(selected(run()) + selected(run("rest"))) == all_files()
+
+
+def test_the_default_has_the_story_and_no_part_that_builds(run):
+    builders = ("tests/backup/", "tests/lab/", "tests/live/", "tests/node/")
+    chosen = [file for file in selected(run()) if file.startswith(builders)]
+    assert chosen == ["tests/live/test_story.py"]
+
+
+def test_the_story_alone_gets_only_the_systems_of_make_up(run):
+    assert systems_for(ROOT / file for file in selected(run())) == {"versions": (RECOMMENDED,)}
+    assert systems_for(ROOT / file for file in selected(run("live"))) == {"mixed": True}
 
 
 def test_only_the_default_is_a_sample(run, monkeypatch):
