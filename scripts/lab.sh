@@ -142,7 +142,7 @@ has_lab_stack() {
 create_lab_stack() (
 	! has_lab_stack "$1" || exit 0
 	locked "$lab/state"
-	has_lab_stack "$1" || pulumi stack init "$1" >/dev/null
+	has_lab_stack "$1" || pulumi stack init "$1" >&2
 )
 
 # With the machines goes the state that describes them.
