@@ -11,14 +11,17 @@ run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stac
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures checksums
+	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
 
-##@ The lab: a cluster on Linux nodes of its own on this machine (root on Debian)
+##@ The lab: a cluster on Linux nodes of its own on this machine (root on Debian, or in the container)
 
 ## up: start the nodes and create a cluster of three; STACK=one or STACK=five for other sizes, MONITOR=1 for a monitor, PATRONI=1 for two database servers
+
+container: ## a shell in a privileged container of Docker or Podman, in which `make up` and `make test` work; the caches stay
+	@dev/container/run
 
 lab-up: ## start only the nodes, for your own `pulumi up`
 	@$(run)

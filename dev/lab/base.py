@@ -88,23 +88,23 @@ def ensure(say: Callable[[str], None], suite: str = NODES) -> Path:
 def _build(target: Path, suite: str) -> None:
     hook = target / "customize"
     hook.write_text(_CUSTOMIZE)
+    options = [f"--include={','.join(_PACKAGES)}", f'--customize-hook=sh "{hook}" "$1"']
+    bootstrap(target / "root", suite, "--format=directory", *options)
+    hook.unlink()
+
+
+def bootstrap(target: Path, suite: str, *options: str) -> None:
+    """Make a minimal Debian with mmdebstrap, from this host's mirrors. Raises LabError."""
     sources = _sources(suite)
-    root = target / "root"
     run(
         [
-            "mmdebstrap",
-            "--variant=minbase",
-            "--format=directory",
-            f"--include={','.join(_PACKAGES)}",
-            f'--customize-hook=sh "{hook}" "$1"',
+            *("mmdebstrap", "--variant=minbase", *options),
             *(f"--aptopt={option}" for option in _proxies()),
-            suite,
-            str(root),
+            *(suite, str(target)),
             *(["-"] if sources else []),
         ],
         stdin="".join(f"{line}\n" for line in sources),
     )
-    hook.unlink()
 
 
 def _sources(suite: str) -> list[str]:
