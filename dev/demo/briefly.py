@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 _STEPS = {
     "nodes": re.compile("."),
     # A step's line begins with the name of its resource or member: see `transcript.of_step`.
-    "cluster": re.compile(r"\w+-[\w-]+:? "),
+    "cluster": re.compile(r"\w+-\S+ "),
 }
 _PROGRESS = re.compile(r"\[\d+ s\] ")
 
