@@ -97,7 +97,7 @@ destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 
 ##@ To develop this project
 
-test: ## the tests that need no lab and, as root, the life of one cluster on lab nodes; of exhaustive tests a sample, by SEED=; test-whole: with all cases
+test: ## the quick tests and, as root, the life of one cluster on lab nodes; of exhaustive tests a sample, by SEED=; test-whole: with all cases
 	@dev/test
 
 test-all: ## all tests but test-vm, test-pairs and test-guards; test-rest: those that test-whole leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
