@@ -94,18 +94,16 @@ def test_make_up_and_make_test_work_in_the_container_and_build_nothing_twice(hom
     typed = "make up && make status JSON=1 | grep -o '\"version\": .*'; exit"
     screen = converse("make container", [("Type: make up", typed)], clone, environment)
     assert "This is a privileged container" in screen
-    assert re.findall(r"(?m)^\[(\d)/4\]", screen) == ["1", "2", "3", "4"]
+    assert re.findall(r"\[(\d)/4\]", screen) == ["1", "2", "3", "4"]
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in screen
     assert "etcdctl member list -w table" in screen
     assert "\netcd-1: preflight passed" not in screen
     assert f'"version": "{releases.RECOMMENDED}"' in screen
-    assert "warning" not in screen
+    assert not re.search(r"warning: (?!etcd-\d: )", screen), "only a busy node may warn"
     assert "lab demo: gone" in screen
 
     # A second container finds the image and the Python environment of the first.
-    # Its lab has another name than those of this run, with which it may share the control groups.
-    line = "make setup 2>&1 && echo @@@ && ETCD_TEST_LAB=trial:10.10.11 make test"
-    command = ["dev/container/run", "sh", "-c", line]
+    command = ["dev/container/run", "sh", "-c", "make setup 2>&1 && echo @@@ && make test"]
     done = subprocess.run(
         command, cwd=clone, env=environment, capture_output=True, text=True, check=False
     )

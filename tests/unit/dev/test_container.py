@@ -59,7 +59,8 @@ def test_the_container_has_the_privileges_and_volumes_of_the_workflow(machine, e
     machine.add(engine)
     words = machine.run("make", "up", "A=b c").stdout.splitlines()
     assert (words[0], words[-3:]) == (engine, ["make", "up", "A=b c"])
-    assert {*JOB["container"]["options"].split()} - {*words} == {"--init"}
+    assert {*JOB["container"]["options"].split()} - {*words} == {"--init", "--cgroupns=host"}
+    assert "--cgroupns=private" in words
     assert 'ENTRYPOINT ["tini"' in RECIPE
     assert {"pulumi-etcd-cache:/root/.cache", "/var/lib/etcd-lab", f"{ROOT}:/src"} <= {*words}
     for volume in JOB["container"]["volumes"]:
