@@ -63,9 +63,15 @@ def _steps_in(subnet: str, text: str) -> list[Step]:
     return steps(text.replace(COMMITTED_SUBNET, f"{subnet}."))
 
 
+def tour_of_the_lab(subnet: str) -> list[Step]:
+    """The steps of the README on the stack `three`, for a subnet such as `10.10.20`."""
+    return _steps_in(subnet, _text("../README.md#top") + _text("../README.md#preview-a-change"))
+
+
 def quickstart_and_tasks(subnet: str) -> list[Step]:
-    """The steps of the README and of `TASKS`, for a subnet such as `10.10.20`."""
-    return _steps_in(subnet, "\n".join(map(_text, ("../README.md", *TASKS))))
+    """The steps of the README's quickstart and of `TASKS`."""
+    quickstart = "../README.md#quickstart-on-your-own-machines"
+    return _steps_in(subnet, "\n".join(map(_text, (quickstart, *TASKS))))
 
 
 def drill(subnet: str) -> list[Step]:

@@ -30,8 +30,7 @@ FEATURES = {
     ),
     "cert-logins": Feature("logins by certificate"),
     "certificates": Feature(
-        "renewals, and rotations of the CA",
-        ("Rolling changes", "renew certificates, rotate the CA"),
+        "renewals, and rotations of the CA", ("renew certificates, rotate the CA",)
     ),
     "clients": Feature("the files for clients", ("connect Patroni and other clients",)),
     "clouds": Feature("instance roles, proxies, and the examples for clouds"),
@@ -53,16 +52,16 @@ FEATURES = {
     "lost-state": Feature("continuing a cluster without Pulumi's state"),
     "members": Feature("joins, removals and learners", ("add, remove or replace a member",)),
     "monitoring": Feature(
-        "the monitor, with labels, alerts and dashboards",
-        ("Alerts and dashboards", "set up monitoring"),
+        "the monitor, with labels, alerts and dashboards", ("set up monitoring",)
     ),
-    "on-call": Feature("the commands for the person on call", ("Alerts and dashboards",)),
+    "on-call": Feature("the commands for the person on call"),
     "other-units": Feature("systemd units that depend on ours, or have their names"),
     "package": Feature("the installed package, without a checkout"),
     "patroni": Feature(
         "real Patroni with vip-manager",
         (
             "It protects the primary",
+            "It delivers Patroni's files, and checks them",
             "A restore brings back no old leader key",
             "The status sees PostgreSQL",
             "connect Patroni and other clients",
@@ -70,7 +69,7 @@ FEATURES = {
     ),
     "patroni-move": Feature("moving Patroni to a new cluster"),
     "preflight": Feature("the checks of a machine before any change"),
-    "previews": Feature("what a preview says and refuses", ("Previews",)),
+    "previews": Feature("what a preview says and refuses"),
     "programs": Feature("the component in programs of users"),
     "quickstart": Feature("the commands of the README and of its tasks, as they are written"),
     "release-0.1": Feature("a stack of that release is continued"),
@@ -85,13 +84,13 @@ FEATURES = {
     "revocation": Feature("taking access away", ("revoke a client",)),
     "root-password": Feature("root's password", ("change the root password",)),
     "secrets": Feature("no secret in output, state, processes or journals"),
-    "settings": Feature("rolling restarts", ("Rolling changes", "change a setting")),
+    "settings": Feature("rolling restarts", ("change a setting",)),
     "several-clusters": Feature("several clusters in one stack, or on the same machines"),
     "ssh": Feature("logins to the machines"),
     "status": Feature("health, drift and their remedies", ("check health, undo drift",)),
-    "tls": Feature("who can connect, and with which rights", ("TLS and RBAC from the start",)),
+    "tls": Feature("who can connect, and with which rights"),
     "users": Feature("users, roles and tokens", ("declare users and roles",)),
-    "versions": Feature("the versions of etcd", ("Rolling changes", "upgrade or downgrade etcd")),
+    "versions": Feature("the versions of etcd", ("upgrade or downgrade etcd",)),
     "zones": Feature("the leader's zone, and slow links"),
 }
 

@@ -62,6 +62,7 @@ def test_each_function_is_checked_here():
 def test_each_marked_block_is_run_once():
     subnet = COMMITTED_SUBNET.rstrip(".")
     run = [
+        *documented.tour_of_the_lab(subnet),
         *documented.quickstart_and_tasks(subnet),
         *documented.drill(subnet),
         *documented.on_a_node(),
@@ -78,10 +79,16 @@ def test_each_marked_block_is_run_once():
     assert sorted(run, key=repr) == sorted(marked, key=repr), "add its section to TASKS"
 
 
+def test_the_tour_of_the_lab():
+    todo = documented.tour_of_the_lab(SUBNET)
+    assert outline(todo) == "up stack> edit preview>"
+    assert [step.command for step in todo[:2]] == ["pulumi up", "pulumi stack output endpoints"]
+
+
 def test_the_quickstart_and_the_tasks():
     todo = documented.quickstart_and_tasks(SUBNET)
     assert outline(todo) == (
-        "uv init cd up export eval put> edit preview> status> edit preview> up> status> edit "
+        "uv init cd up export status> edit preview> up> status> edit "
         "up client client client> tool tool> defrag> edit up backup backups edit up edit up "
         "monitoring edit up destroy> stack"
     )

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.testing import EtcdMocks
 from tests import documented
 from tests.live.readme import Step, missing_output, script, steps
 from tests.unit.loading import load_clusters
@@ -124,12 +124,13 @@ def test_the_quickstart_has_four_commands_and_the_last_task_removes_the_stack() 
 README = (ROOT / "README.md").read_text()
 
 
-def test_the_first_screen_has_an_inventory_that_loads_and_the_two_commands(context):
-    screen = "\n".join(README.splitlines()[:30])
-    inventory, commands = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
-    (cluster,), warnings = load_clusters(yaml.safe_load(inventory), context=context)
-    assert (cluster.name, len(cluster.instances)) == ("etcd", 3)
-    assert [warning for warning in warnings if "no backups are taken" not in warning] == []
+def test_the_first_screen_has_the_stack_three_and_then_the_two_commands(context):
+    screen = "\n".join(README.splitlines()[:45])
+    shown, _, _, commands = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
+    config = yaml.safe_load(shown)["config"]
+    assert config == yaml.safe_load(lab_stack_text("three", "10.10.10"))["config"]
+    (cluster,), warnings = load_clusters(config["etcd:inventory"], context=context)
+    assert (len(cluster.instances), warnings) == (3, ())
     assert commands == "make up\nmake test\n"
 
 
@@ -154,10 +155,11 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     ]
 
 
-def test_the_program_in_the_readme_creates_a_cluster() -> None:
-    (program,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
-    exports = EtcdMocks().run(lambda: exec(program, {}))
-    assert exports["endpoints"] == [f"10.10.10.{number}:2379" for number in (10, 11, 12)]
+def test_the_unit_test_in_the_readme_passes() -> None:
+    (source,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
+    names = {}
+    exec(source, names)
+    names["test_endpoints"]()
 
 
 def test_the_inventory_of_the_reference_has_no_warning(context: BuildContext) -> None:

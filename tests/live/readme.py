@@ -15,11 +15,12 @@ import re
 import shlex
 import shutil
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from dev.driver.stack import CHECKOUT, engine_environment
+from dev.driver.stack import CHECKOUT, engine_environment, lab_stack_text
 from dev.lab import Lab
 
 _SECONDS = 600
@@ -111,6 +112,19 @@ def copy_checkout(checkout: Path) -> Path:
     return shutil.copytree(
         CHECKOUT, checkout, ignore=shutil.ignore_patterns(*_NOT_COPIED), symlinks=True
     )
+
+
+@contextmanager
+def clone_with_lab(checkout: Path, name: str, subnet: str) -> Iterator[dict[str, str]]:
+    """Copy this checkout, and yield the environment in which its `make` has a lab of its own."""
+    copy_checkout(checkout)
+    (checkout / "stacks/Pulumi.three.yaml").write_text(lab_stack_text("three", subnet))
+    own = {"ETCD_LAB": f"{name}:{subnet}", "PULUMI_ETCD_LAB": str(Lab.named(name, subnet).home)}
+    environment = engine_environment() | own
+    try:
+        yield environment
+    finally:
+        subprocess.run(["make", "lab-down"], cwd=checkout, env=environment, check=True)
 
 
 def missing_output(todo: list[Step], printed: str) -> list[str]:

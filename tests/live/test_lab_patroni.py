@@ -7,11 +7,11 @@ import pytest
 
 from dev.clients.patroni import LINK, Pair
 from dev.demo.stack_file import NUMBERS
-from dev.driver.stack import engine_environment, lab_stack_text
+from dev.driver.stack import lab_stack_text
 from dev.lab import Lab
 from tests.live.conftest import LAB, SUBNET
 from tests.live.patroni_pair import same_primary
-from tests.live.readme import copy_checkout
+from tests.live.readme import clone_with_lab
 
 pytestmark = [pytest.mark.feature("patroni", "lab"), pytest.mark.slow]
 
@@ -19,11 +19,8 @@ pytestmark = [pytest.mark.feature("patroni", "lab"), pytest.mark.slow]
 @pytest.mark.usefixtures("lab_or_fail")
 def test_the_servers_stay_until_the_lab_is_taken_down(tmp_path):
     name, subnet = f"{LAB[:7]}p", SUBNET.replace("10.10.", "10.12.")
-    pair, checkout = Pair(Lab.named(name, subnet), NUMBERS), copy_checkout(tmp_path / "checkout")
+    pair, checkout = Pair(Lab.named(name, subnet), NUMBERS), tmp_path / "checkout"
     file, original = checkout / "stacks/Pulumi.three.yaml", lab_stack_text("three", subnet)
-    file.write_text(original)
-    own = {"ETCD_LAB": f"{name}:{subnet}", "PULUMI_ETCD_LAB": str(pair.lab.home)}
-    environment = engine_environment() | own
 
     def run(line):
         command = ["sh", "-c", f"{line} 2>&1 </dev/null"]
@@ -34,7 +31,7 @@ def test_the_servers_stay_until_the_lab_is_taken_down(tmp_path):
         assert done.returncode == 0
         return done.stdout
 
-    try:
+    with clone_with_lab(checkout, name, subnet) as environment:
         advice = run("make up PATRONI=1").partition("To see them")[2]
         status, members, update = re.findall("(?m)^  (.+)", advice)
         assert "PostgreSQL: healthy" in run(status)
@@ -52,6 +49,4 @@ def test_the_servers_stay_until_the_lab_is_taken_down(tmp_path):
         assert [node.number for node in pair.lab.nodes()] == [10, 11, 12]
         run("make up")
         assert pair.is_replicating
-    finally:
-        run("make lab-down")
     assert (file.read_text(), pair.lab.nodes()) == (original, ())

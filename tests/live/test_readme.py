@@ -12,7 +12,7 @@ import pytest
 
 from dev.driver.stack import CHECKOUT, engine_environment
 from tests import documented
-from tests.live.readme import Step, copy_checkout, follow, user_environment
+from tests.live.readme import Step, clone_with_lab, copy_checkout, follow, user_environment
 from tests.terminal import CTRL_C, converse
 
 pytestmark = pytest.mark.feature("quickstart")
@@ -56,6 +56,15 @@ class Newcomer:
 @pytest.fixture
 def user(nodes, etcdctl, tmp_path):
     return Newcomer(nodes, tmp_path / "home", etcdctl)
+
+
+@pytest.mark.core
+def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_path):
+    name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")
+    enter = [Step("make lab-up"), Step('eval "$(make -s env)"')]
+    with clone_with_lab(tmp_path / "checkout", name, subnet) as environment:
+        unasked = environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"}
+        follow([*enter, *documented.tour_of_the_lab(subnet)], tmp_path / "checkout", unasked)
 
 
 @pytest.mark.core
