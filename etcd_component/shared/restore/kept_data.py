@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 
 KEPT_LABELS = ("attempt", "before-rejoin", "before-restore", "left", "removed")
-_NAME = rf"member\.(?:{'|'.join(KEPT_LABELS)})-[0-9A-Za-z-]+"
+_LABEL = "|".join(KEPT_LABELS)
+_NAME = rf"member\.(?:{_LABEL})-[0-9A-Za-z-]+"
 TIME_SUFFIX = r"-[0-9]{8}-[0-9]{6}(?:-[0-9]+)?"
 """How every release ends the name of a copy: date, time, and a process ID if that name is taken."""
-_OWN_NAME = re.compile(
-    r"member\.(?:attempt|before-rejoin|before-restore-(?P<restore>[0-9]+)|left|removed)"
-    + TIME_SUFFIX
-)
+_OWN_LABEL = _LABEL.replace("before-restore", "before-restore-(?P<restore>[0-9]+)")
+_OWN_NAME = re.compile(rf"member\.(?:{_OWN_LABEL}){TIME_SUFFIX}")
 
 
 def is_kept_name(text: str) -> bool:
