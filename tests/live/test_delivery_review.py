@@ -49,3 +49,23 @@ def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_
         assert f"{second} lacks the new certificate" in refusal(story, etcd_ca_trusted=[2])
         stack.pulumi("up", "--yes")
         story.update(etcd_ca_trusted=[2])
+
+
+def test_a_member_that_hosts_lacks_keeps_its_login_until_a_pause(pair, project, connect, tmp_path):
+    stack = start_with_hosts(project, pair)
+    story = Story(stack, pair, connect, tmp_path)
+    former = story.login
+    with same_primary(pair):
+        output = story.up(**story.changed(hosts=pair.addresses[:1], password_generation=2))
+        assert f"({pair.addresses[1]}) is a live member of scope main" in output
+        assert (story.login, story.is_accepted(former)) == (former, True)
+
+        assert "Success" in pair.patronictl("pause", "--wait")
+        story.up()
+        assert not story.is_accepted(former)
+
+        story.up(**story.changed(hosts=pair.addresses))
+        story.assert_replaced(former)
+        pair.wait_for_contact()
+        pair.wait_until(lambda: len(pair.members_in_etcd()) == 2, "both members in etcd")
+        assert "Success" in pair.patronictl("resume", "--wait")
