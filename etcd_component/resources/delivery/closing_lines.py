@@ -115,7 +115,7 @@ def _faults(done: Procedure, client: Client, reading: Reading) -> Iterator[tuple
         yield str(each), each.text
     for address, report in reports.items():
         for fault in filter(None, (report.error, *(each.problem for each in report.programs))):
-            yield f"{address}: {fault}", fault
+            yield f"{address}: " + fault, fault
     for address in _addresses(client, done.courier.spared):
         line = f"the primary on {address} was not reloaded, because that failed on a replica"
         yield line, line

@@ -22,6 +22,8 @@ NO_MESSAGES = {
     "agent/system/systemd.py:_message": "etcd's log",
     "etcd_api/connection.py:_tls_reason": "OpenSSL's error",
     "etcd_api/errors.py:etcd_error": "etcd's error",
+    "guest/changes.py:_file": "PEM",
+    "guest/placement.py:_in_use": "PEM",
     "inventory/reading/yaml_files.py:_not_yaml": "PyYAML's error",
     "render/systemd.py:": "the content of a unit",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",
@@ -47,6 +49,7 @@ ANY_WORDING = {
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
     "cli/engine/messages.py:closing": "a mark of the program",
+    "guest/texts.py:with_settings": "the first line of a delivered file",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }
