@@ -13,6 +13,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.etcd_api.connection import client_context
+from tests.listeners import stop_listening
 
 OK = b"200 OK"
 ERROR = b"400 Bad Request"
@@ -64,7 +65,7 @@ class Server:
         return client_context(bundle, certificate, key)
 
     def stop(self) -> None:
-        self._socket.close()
+        stop_listening(self._socket)
         self.drop_connections()
 
     def drop_connections(self) -> None:

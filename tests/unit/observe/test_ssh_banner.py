@@ -16,6 +16,7 @@ from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe import ssh_banner
 from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan.checks import Stage, checked
+from tests.listeners import stop_listening
 from tests.unit.checking import having_seen
 from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, node
@@ -43,7 +44,8 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Iterator[Serve]:
     with contextlib.ExitStack() as stack:
 
         def start(*texts: bytes, close: bool = False) -> int:
-            server = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+            server = socket.create_server(("127.0.0.1", 0))
+            stack.callback(stop_listening, server)
 
             def answer() -> None:
                 with contextlib.suppress(OSError):
