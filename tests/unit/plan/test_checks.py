@@ -23,6 +23,7 @@ NOT_LISTED = {
 MAY_RAISE = {
     "reporter.Reporter": "shows the refusals of the list",
     "preflight._review": "shows the refusals of the list",
+    "cluster.EtcdCluster": "validates its arguments against those of the program's other clusters",
     "machines._ask": "cannot observe without OpenSSH's client",
     "adoption._first": "cannot complete the cluster from its running members",
     "adoption._refuse": "cannot complete the cluster from its running members",

@@ -83,7 +83,7 @@ def server_findings(
         yield Finding(_TYPES[each.reason], each.text, view.then_update(each.remedy), row.client)
     if row.report.has_answered:
         is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
-        yield from () if is_explained else _other_settings(row)
+        yield from () if is_explained else _other_settings(row, view)
         yield from _failed_login(row, view) if view.has_quorum else ()
         yield from _expiry(row, view)
         for note in row.report.notes:
@@ -124,15 +124,18 @@ def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
         yield Finding(DRIFT, problem, remedy, row.client)
 
 
-def _other_settings(row: ServerRow) -> Iterator[Finding]:
+def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     """Report what holds up no handover, such as overridden endpoints."""
     if row.report.error:
-        yield Finding(UNUSED, f"{row.address}: " + row.report.error, member=row.client)
+        yield Finding(UNUSED, f"{row.address}: " + row.report.error, view.then_update(), row.client)
     for program in row.report.programs:
         parts = () if program.is_foreign else program.settings.differs
         if program.problem:
             problem = f"{row.address}: " + program.problem
-            yield Finding(UNUSED if parts else REMARK, problem, member=row.client, note=not parts)
+            if parts:
+                yield Finding(UNUSED, problem, view.then_update(), row.client)
+            else:
+                yield Finding(REMARK, problem, member=row.client, note=True)
 
 
 def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
