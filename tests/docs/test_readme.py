@@ -155,6 +155,12 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     ]
 
 
+def test_the_minutes_of_the_two_commands_are_those_of_the_benchmarks():
+    table = (ROOT / "docs/reference/benchmarks.md").read_text().partition("## Other costs")[2]
+    up, test = (round(float(each)) for each in re.findall(r"([\d.]+) minutes", table))
+    assert re.search(rf"{up} minutes.* `make test` takes {test}\.", README)
+
+
 def test_the_unit_test_in_the_readme_passes() -> None:
     (source,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
     names = {}
