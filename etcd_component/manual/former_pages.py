@@ -11,6 +11,14 @@ LINKS: Final = {
     "adoption.md#a-cluster-without-a-quorum":
         "docs/move-in/adoption.md#a-cluster-without-a-quorum",
     "certificate-logins.md": "docs/clients/certificate-logins.md",
+    "clients/patroni.md#2-write-its-files":
+        "docs/clients/connect-clients.md#declare-the-client-and-write-its-files",
+    "clients/patroni.md#3-copy-them-to-each-database-server":
+        "docs/clients/connect-clients.md#patroni-and-vip-manager-by-hand",
+    "clients/patroni.md#4-start-patroni":
+        "docs/clients/patroni.md#3-start-patroni",
+    "clients/patroni.md#5-turn-the-failsafe-mode-on":
+        "docs/clients/patroni.md#4-turn-the-failsafe-mode-on",
     "closed-networks.md": "docs/plan/closed-networks.md",
     "closed-networks.md#a-proxy":
         "docs/plan/closed-networks.md#a-proxy",
