@@ -16,8 +16,8 @@ __all__ = ["plain_certificates"]
 TASKS = [
     page
     for page in pages.by_path().values()
-    if page.part in {"operations", "emergencies", "clients", "monitoring", "move-in"}
-    or page.topic in {"new-project", "nodes"}
+    if page.part in {"operations", "emergencies", "clients", "monitoring", "move-in", "programs"}
+    or page.topic in {"new-project", "nodes", "closed-networks", "state"}
     if page.topic not in {"alerts", "troubleshooting"}
 ]
 BLOCK = r"((?:(?!```).)*)```"
