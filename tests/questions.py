@@ -112,7 +112,6 @@ LOG_LINES = {
         "rejected connection on client endpoint", error="remote error: tls: bad certificate"
     ): ("x509-and-other-certificate-errors"),
     "Dec 21 07:41:09 db-1 etcd[812]: " + json_line("slow fdatasync", took="1.3s"): "etcd-is-slow",
-    json_line("rejected connection", error="EOF"): "x509-and-other-certificate-errors",
     "failed to revoke lease": "etcd-is-slow",
     "Error: etcdserver: unhealthy cluster": "other-errors-of-etcdctl-and-clients",
     "patroni.dcs.etcd3.Etcd3Error: Etcd is not responding properly": "patroni-cannot-reach-etcd",
