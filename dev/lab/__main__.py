@@ -32,14 +32,14 @@ def _arguments() -> argparse.ArgumentParser:
     up = actions.add_parser("up", help="start N nodes")
     up.add_argument("count", metavar="N", type=int)
     up.add_argument("--monitor", action="store_true", help="also start node 20 for a monitor")
-    chosen = up.add_mutually_exclusive_group()
-    chosen.add_argument(
+    up.add_argument(
         "--etcd",
         action="append",
+        type=lambda text: releases.DEFAULT if text == "default" else text,
         choices=releases.ASCENDING,
-        help="build and serve this release; may be repeated (default: all of them)",
+        help="build and serve this release, or `default`; may be repeated (default: all of them)",
     )
-    chosen.add_argument("--stack-file", type=Path, help="build the releases that this stack needs")
+    up.add_argument("--stack-file", type=Path, help="build the releases that this stack needs")
     actions.add_parser("down", help="remove the lab without a trace")
     for name, what in (
         ("kill", "kill a node, as a power failure does"),
@@ -107,9 +107,10 @@ def _line(node: Node) -> str:
 
 
 def _versions(arguments: argparse.Namespace) -> tuple[str, ...]:
+    named = [*(arguments.etcd or ())]
     if arguments.stack_file:
-        return releases.of_stack(arguments.stack_file.read_text(encoding="utf-8"))
-    return tuple(arguments.etcd or releases.VERSIONS)
+        named += releases.of_stack(arguments.stack_file.read_text(encoding="utf-8"))
+    return tuple(dict.fromkeys(named)) or releases.VERSIONS
 
 
 def _act(lab: Lab, arguments: argparse.Namespace) -> None:

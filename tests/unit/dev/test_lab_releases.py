@@ -30,6 +30,7 @@ def test_a_stack_of_the_lab_names_the_release_of_init_and_builds_no_other(stack)
     variables = yaml.safe_load(file.read_text())["config"]["etcd:inventory"]["etcd"]["vars"]
     assert variables["etcd_version"] == releases.recommended()
     assert built(f"--stack-file={file}") == (releases.recommended(),)
+    assert built(f"--stack-file={file}", "--etcd=default") == (DEFAULT, releases.recommended())
 
 
 @pytest.mark.parametrize(
