@@ -38,7 +38,7 @@ changes users and roles after its restarts."""
 
 OPEN_WATCHES = Text(
     "connections and watches that are open go on, and deliver new values, until the members"
-    " restart. To end them, wait until this update has finished, then {restart}",
+    " restart. Only if they must end now, as after a leak, make a second edit: {restart}",
     restart=RESTART_MEMBERS,
 )
 """etcd checks a certificate only when it connects, and a watch only when it is created."""
