@@ -23,7 +23,8 @@ from pathlib import Path
 from dev.driver.stack import CHECKOUT, engine_environment, lab_stack_text
 from dev.lab import Lab
 
-_SECONDS = 600
+_SECONDS = 1500
+"""The quickstart and the tasks are twenty commands, which take ten minutes on busy cores."""
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")
 _BLOCK = re.compile(r"<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```", re.DOTALL)
 _SEPARATOR = "@@@ "

@@ -18,7 +18,11 @@ from tests.live.patroni_pair import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni", "certificates"), pytest.mark.usefixtures("sixth_node")]
+pytestmark = [
+    pytest.mark.feature("patroni", "certificates"),
+    pytest.mark.usefixtures("sixth_node"),
+    pytest.mark.timeout(1800),  # Eleven updates, and the wait until Patroni knows a new member.
+]
 
 
 @pytest.fixture

@@ -71,6 +71,7 @@ def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_p
 
 
 @pytest.mark.core
+@pytest.mark.timeout(1800)
 def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user):
     todo = documented.quickstart_and_tasks(nodes.naming.subnet)
     assert len(todo) > 20, "the README lacks its `<!-- run -->` comments"
