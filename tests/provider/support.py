@@ -345,3 +345,12 @@ def black_hole() -> Iterator[int]:
             filler.setblocking(False)
             filler.connect_ex(("127.0.0.1", port))
         yield port
+
+
+def with_sorted_output(error: str) -> str:
+    """Return the error of a failed script with its output lines sorted.
+
+    Stdout and stderr are two pipes, so their lines arrive in either order.
+    """
+    head, separator, output = error.partition('":\n')
+    return head + separator + "".join(sorted(output.splitlines(keepends=True)))

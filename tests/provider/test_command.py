@@ -5,16 +5,18 @@ import contextlib
 from collections.abc import AsyncIterator, Coroutine
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import grpc  # type: ignore[import-untyped]
 import pytest
 from standin.command import CommandProvider
+from standin.output import Output
 from standin.wire import UNKNOWN, secret
 
 from tests.ports import free_port
 from tests.waiting import NEVER, has_ended
 
-from .support import Host, Served, black_hole, running, served
+from .support import Host, Served, black_hole, running, served, with_sorted_output
 
 REMOTE, LOCAL, COPY = (
     "command:remote:Command",
@@ -65,9 +67,21 @@ def test_the_error_of_a_failed_script_has_its_output_but_not_its_stdin() -> None
                 create(plugin, {"connection": node.connection(), "create": script, "stdin": "hush"})
             )
             assert code is grpc.StatusCode.UNKNOWN
-            assert text == f'Process exited with status 3: running "{script}":\nbad\npartial\n'
-            assert plugin.engine.status() == ["bad", "partial"]
+            expected = f'Process exited with status 3: running "{script}":\nbad\npartial\n'
+            assert with_sorted_output(text) == expected
+            assert sorted(plugin.engine.status()) == ["bad", "partial"]
             assert plugin.engine.diagnostics() == []
+
+    run(test())
+
+
+def test_of_what_arrives_at_once_stderr_comes_first_as_in_the_recordings() -> None:
+    async def test() -> None:
+        output = Output(Mock(), None)
+        output.add(b"partial\n", is_stderr=False)
+        output.add(b"bad\n", is_stderr=True)
+        output.finish()
+        assert output.quoted == "bad\npartial\n"
 
     run(test())
 

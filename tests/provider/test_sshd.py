@@ -13,7 +13,7 @@ from standin.command import CommandProvider
 
 from tests import sshd
 
-from .support import served
+from .support import served, with_sorted_output
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="sshd needs root to log in as root")
 URN = "urn:pulumi:s::p::command:remote:Command::c"
@@ -75,7 +75,7 @@ def test_errors_have_the_recorded_messages(connection: dict[str, Any]) -> None:
         {"connection": {**wrong_host, "dialErrorLimit": 0}, "create": "true"},
         {"connection": wrong_key, "create": "true"},
     )
-    assert texts == [
+    assert [with_sorted_output(text) for text in texts] == [
         f'Process exited with status 3: running "{failing}":\nbad\npartial\n',
         'Process exited with status 137 from signal KILL: running "kill -9 $$":\n',
         'could not set environment variable "A": ssh: setenv failed',

@@ -23,7 +23,16 @@ from standin.tls import TlsProvider
 
 from tests.ports import free_port
 
-from .support import Host, Recorded, Served, black_hole, recordings, running, served
+from .support import (
+    Host,
+    Recorded,
+    Served,
+    black_hole,
+    recordings,
+    running,
+    served,
+    with_sorted_output,
+)
 
 RECORDED_AT = nanoseconds("2026-11-22T09:23:40Z")
 """Seconds after the recorded certificates were created: only `leaf-due` is due for renewal."""
@@ -87,7 +96,8 @@ async def _compare(
     except grpc.RpcError as error:
         code = "".join(word.capitalize() for word in error.code().name.split("_"))
         actual = stage.as_recorded(f"rpc error: code = {code} desc = {error.details()}")
-        return None if actual == call.error else f"error {actual!r}, recorded {call.error!r}"
+        is_same = with_sorted_output(actual) == with_sorted_output(call.error or "")
+        return None if is_same else f"error {actual!r}, recorded {call.error!r}"
     if call.error:
         return f"no error, recorded {call.error!r}"
     expected = _masked(call, call.response or {})
