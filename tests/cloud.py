@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from etcd_component.shared.backups.stores.s3.signature import Credentials, signed
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials, signed
 from tests.backup.s3_server import ACCESS_KEY, REGION, SECRET_KEY, S3Server
 
 TOKEN = "session/token+of-the-mock"
@@ -121,7 +121,9 @@ def _signed_without_token(request: BaseHTTPRequestHandler) -> dict[str, str]:
     headers = {key: value for key, value in request.headers.items() if key.lower() not in dropped}
     path, _, query = request.path.partition("?")
     target, sha256 = (request.command, path, query), headers["x-amz-content-sha256"]
-    return signed(Credentials(ACCESS_KEY, SECRET_KEY), REGION, target, headers, sha256, time.time())
+    return signed(
+        S3Credentials(ACCESS_KEY, SECRET_KEY), REGION, target, headers, sha256, time.time()
+    )
 
 
 def _error(status: int, code: str) -> Reply:

@@ -12,7 +12,7 @@ import yaml
 
 from dev.driver.stack import COMMITTED_SUBNET
 from etcd_component.manual.pages import Page, anchor_of
-from etcd_component.manual.topics import Place
+from etcd_component.manual.topics import ManualPlace
 from tests.live.readme import Step, steps, with_blocks_unindented
 
 TASKS: Final = (
@@ -33,7 +33,7 @@ def _text(link: str) -> str:
     """A page below `docs`, a section with its subsections, or with `#top` the opening section."""
     path, _, anchor = link.partition("#")
     page = Page(f"docs/{path}")
-    text = page.sections[0].text if anchor == "top" else Place(page, anchor).text
+    text = page.sections[0].text if anchor == "top" else ManualPlace(page, anchor).text
     assert text, f"docs/{path} has no heading #{anchor}"
     return with_blocks_unindented(text)
 

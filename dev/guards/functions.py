@@ -26,7 +26,7 @@ _HARMLESS = re.compile(
 """Messages, pauses and bookkeeping."""
 _CHECK_NAME = re.compile(r"_?(require_|refuse_|check|confirm|verify|try_|await_|pass_gate).*")
 _OBJECTION_NAME = re.compile(r"objection|reason_|_reason|(\b|_)fault|complaint|why_not")
-_OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|Finding)\b")
+_OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|MachineFinding)\b")
 
 
 @dataclass(eq=False)

@@ -25,7 +25,7 @@ _DESTRUCTIVE = re.compile(
     r"(\b|_)(remove(?!_if_empty)|delete|discard|unlink|rmtree|uninstall|prune|userdel|aside"
     r"|stop|kill|turn_off|restart)(\b|_)"
 )
-_FINDINGS = re.compile(r"(Iterator|list)\[Finding\b.*")
+_FINDINGS = re.compile(r"(Iterator|list)\[MachineFinding\b.*")
 _NO_OBJECTION = {"''", "None", "[]", "Proceed()"}
 _PROCEED = "__import__('etcd_component.shared.operations.verdict', fromlist=['Proceed']).Proceed()"
 """Not every module that returns a verdict imports this class."""
@@ -186,7 +186,9 @@ class _Search:
             case ast.Expr(ast.Yield(ast.expr() as value)) if self._is_judge:
                 if not ast.unparse(value).startswith("Remark("):
                     yield _Found("objection", node)
-            case ast.Expr(ast.Call(ast.Attribute(_, "append"), [ast.Call(ast.Name("Finding"))])):
+            case ast.Expr(
+                ast.Call(ast.Attribute(_, "append"), [ast.Call(ast.Name("MachineFinding"))])
+            ):
                 yield _Found("objection", node)
             case ast.Return(ast.expr() as value) if self._is_judge:
                 yield from self._returned(node, value)

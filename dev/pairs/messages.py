@@ -14,7 +14,7 @@ from typing import Any
 import yaml
 
 from dev.walk import advice
-from etcd_component.advice.remedy import DESTROY, UP, Action, Change, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit, EditKind, Manual, Step
 
 Remedy = tuple[Step, ...]
 """Steps that are taken one after another."""
@@ -38,7 +38,7 @@ def _settings(match: re.Match[str]) -> Remedy:
             parsed = yaml.safe_load(value)
             steps.append(Edit(name, tuple(parsed) if isinstance(parsed, list) else parsed))
         else:
-            steps += [Edit(each, Change.DELETE) for each in re.findall(r"etcd_\w+", deleted)] or [
+            steps += [Edit(each, EditKind.DELETE) for each in re.findall(r"etcd_\w+", deleted)] or [
                 UP
             ]
     return (*steps,) if steps[-1] == UP else (*steps, UP)
@@ -54,10 +54,13 @@ _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
     ),
     # That step is for a host whose line was deleted, so only the second way applies.
     r"-former\):(?=.*or restore its line)": lambda _: (UNDO, UP),
-    rf"{_INSTANCE}Delete etcd_lost": lambda match: (Edit("etcd_lost", Change.DELETE, match[1]), UP),
+    rf"{_INSTANCE}Delete etcd_lost": lambda match: (
+        Edit("etcd_lost", EditKind.DELETE, match[1]),
+        UP,
+    ),
     r"with --skip-unreachable": lambda _: (Command(f"{DESTROY.line} --skip-unreachable"),),
     rf"{_INSTANCE}To let it join again, raise etcd_rejoin": lambda match: (
-        Edit("etcd_rejoin", Change.RAISE, match[1]),
+        Edit("etcd_rejoin", EditKind.RAISE, match[1]),
         UP,
     ),
 }
@@ -66,7 +69,7 @@ _CURES: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
     r"if its data is lost, remove its member": lambda _: (REMOVE_MEMBER, UP),
     r"[Ff]ree (some )?space (or inodes )?on": lambda match: (Manual(Action.FREE_DISK, match[0]),),
     rf"{_INSTANCE}(?:[Rr]aise|[Ss]et) `?(etcd_(?:repair|rejoin))": lambda match: (
-        Edit(match[2], Change.RAISE, match[1]),
+        Edit(match[2], EditKind.RAISE, match[1]),
         UP,
     ),
 }
@@ -91,7 +94,7 @@ def _clusters(text: str) -> list[dict[str, Any]]:
 
 def _step(fields: Mapping[str, Any]) -> Step:
     if fields["kind"] == "edit":
-        value = Change(fields["change"]) if fields["value"] is None else fields["value"]
+        value = EditKind(fields["change"]) if fields["value"] is None else fields["value"]
         return Edit(fields["parameter"], value, fields["instance"])
     if fields["kind"] == "command":
         return Command(fields["line"], fields["instance"])
@@ -127,5 +130,5 @@ def _for_space(words: str) -> Remedy:
         return ()
     command = Command(" ".join(["etcd-cluster", *found.command]))
     if found.raises_quota:
-        return Edit("etcd_quota", Change.RAISE), UP, command
+        return Edit("etcd_quota", EditKind.RAISE), UP, command
     return (Manual(Action.DELETE_KEYS, "delete keys"), command) if found.prefix else (command,)

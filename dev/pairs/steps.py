@@ -8,7 +8,7 @@ from dev.pairs.messages import REMOVE_MEMBER
 from dev.pairs.operations import raised_quota
 from dev.pairs.scene import Scene
 from dev.walk.model import Cluster
-from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Manual, Step
 
 _OF_HOSTS = {"etcd_repair", "etcd_rejoin", "etcd_lost"}
 _RAISED = {"etcd_quota", "etcd_cert_generation"}
@@ -20,9 +20,9 @@ def can_take(scene: Scene, step: Step) -> bool:
     if isinstance(step, Edit):
         if step.parameter in _OF_HOSTS:
             return _seq(step) in scene.cluster.hosts
-        if step.value is Change.RAISE:
+        if step.value is EditKind.RAISE:
             return step.parameter in _RAISED
-        return step.value not in (Change.SET, Change.REVERT)
+        return step.value not in (EditKind.SET, EditKind.REVERT)
     if isinstance(step, Command):
         return _can_run(scene, step)
     if step.action is Action.START_MACHINE:
@@ -67,13 +67,13 @@ def take(scene: Scene, step: Step) -> Outcome:
 
 
 def _edited(cluster: Cluster, edit: Edit) -> Cluster:
-    value = None if edit.value is Change.DELETE else edit.value
+    value = None if edit.value is EditKind.DELETE else edit.value
     if edit.parameter in _OF_HOSTS:
         name = edit.parameter.removeprefix("etcd_")
-        if value is Change.RAISE:
+        if value is EditKind.RAISE:
             value = getattr(cluster.hosts[_seq(edit)], name) + 1
         return cluster.changing(_seq(edit), **{name: value or 0})
-    if value is Change.RAISE:
+    if value is EditKind.RAISE:
         if edit.parameter == "etcd_quota":
             return raised_quota(cluster)
         value = cluster.variables.get(edit.parameter, 1) + 1

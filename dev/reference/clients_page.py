@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 
 from dev.reference.markdown import table
-from etcd_component.advice.clients import TABLE, Need, Step
+from etcd_component.advice.clients import TABLE, ClientStep, Need
 
 
 def tables() -> dict[str, str]:
@@ -21,5 +21,5 @@ def _row(need: Need) -> tuple[str, str, str]:
     return edit, _kinds(need.before), _kinds(need.afterwards)
 
 
-def _kinds(steps: Iterable[Step]) -> str:
+def _kinds(steps: Iterable[ClientStep]) -> str:
     return ", ".join(sorted({f"`{step.who}`" for step in steps}))

@@ -4,17 +4,17 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from dev.reference.markdown import table
 from etcd_component.shared.operations.operations import ROLLING, Operation
-from etcd_component.shared.operations.row import Outcome, Row, Stage
+from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 from etcd_component.shared.operations.table_rows import ROWS
 
-_HALF_DONE = {Stage.PRESENT, Stage.IRREVERSIBLE}
+_HALF_DONE = {OperationStage.PRESENT, OperationStage.IRREVERSIBLE}
 _TERMS = {Operation.MOVE: "change of address", Operation.REVERT: "revert"}
 """The manual's terms for nouns that are ambiguous outside a message."""
 _ROLLOUT = "any rollout"
 _WHEN = {
-    Stage.BEGINNING: "",
-    Stage.SAME_UPDATE: ", also a half-done one",
-    Stage.SAME_MEMBER: " of the same member",
+    OperationStage.BEGINNING: "",
+    OperationStage.SAME_UPDATE: ", also a half-done one",
+    OperationStage.SAME_MEMBER: " of the same member",
 }
 
 
@@ -41,17 +41,17 @@ def tables() -> dict[str, str]:
     }
 
 
-def _refusal(row: Row) -> tuple[str, ...]:
+def _refusal(row: TableRow) -> tuple[str, ...]:
     return f"`{row.name}`", row.reason, _nouns(row.operations), _nouns(row.unless)
 
 
-def _pair(row: Row, when: str = "") -> tuple[str, ...]:
+def _pair(row: TableRow, when: str = "") -> tuple[str, ...]:
     (other,) = row.when
     assert isinstance(other, Operation)
     return f"`{row.name}`", _nouns([other]) + when, _nouns(row.operations)
 
 
-def _apart(rows: Iterable[Row]) -> Iterator[tuple[str, ...]]:
+def _apart(rows: Iterable[TableRow]) -> Iterator[tuple[str, ...]]:
     for row in rows:
         for stage in row.stages:
             if stage not in _HALF_DONE:

@@ -8,7 +8,7 @@ from sphinx.application import Sphinx
 from sphinx.builders.html import StandaloneHTMLBuilder
 
 from etcd_component.manual import entries, log_lines, search, typos, words
-from etcd_component.manual.entries import Entry, Passage
+from etcd_component.manual.entries import ManualEntry, Passage
 
 _SCRIPTS_OF_SPHINX: Final = ("searchtools.js", "language_data.js")
 """The theme copies these parts of Sphinx's search even if that is off."""
@@ -36,7 +36,7 @@ def _passage(passage: Passage) -> dict[str, Any]:
     return {"text": passage.text, "terms": passage.terms}
 
 
-def _entry(entry: Entry) -> dict[str, Any]:
+def _entry(entry: ManualEntry) -> dict[str, Any]:
     return {
         "page": entry.place.page.path.removesuffix(".md") + ".html",
         "anchor": entry.place.anchor,

@@ -58,7 +58,7 @@ def unmanaged_advice(*, serves_pigsty: bool) -> Remedy:
     return by_hand(Action.DECIDE, words)
 
 
-class Step(NamedTuple):
+class ClientStep(NamedTuple):
     """Something to do on the machines of clients."""
 
     who: str
@@ -77,16 +77,16 @@ class Need(NamedTuple):
 
     edit: str
     """What happens, as a clause."""
-    before: tuple[Step, ...] = ()
-    afterwards: tuple[Step, ...] = ()
+    before: tuple[ClientStep, ...] = ()
+    afterwards: tuple[ClientStep, ...] = ()
     interrupts: bool = False
     """Whether clients fail with this very update unless somebody takes the steps."""
     changes_files: bool = False
     """Whether the files that are written for a client differ afterwards."""
 
 
-def _by_hand(who: str, what: str, *, pauses: bool = False) -> Step:
-    return Step(who, what, pauses, is_by_hand=True)
+def _by_hand(who: str, what: str, *, pauses: bool = False) -> ClientStep:
+    return ClientStep(who, what, pauses, is_by_hand=True)
 
 
 _PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
@@ -98,7 +98,7 @@ _RESTART_API_SERVERS = _by_hand(
     KUBERNETES, "restart one API server after another with the new files"
 )
 """An API server reads its own certificate for each connection, but the CAs only when it starts."""
-_RECONFIGURE_API_SERVERS = Step(
+_RECONFIGURE_API_SERVERS = ClientStep(
     KUBERNETES,
     "it never learns of new members, so give each API server the new list of endpoints, and"
     " restart one after another",
@@ -114,33 +114,36 @@ _SECOND_CLIENT = _by_hand(
 )
 
 
-def _distribute(what: str) -> tuple[Step, ...]:
+def _distribute(what: str) -> tuple[ClientStep, ...]:
     """Patroni reads certificates for each connection, vip-manager only when it starts."""
     return _by_hand(ALL, f"give them {what}"), _RESTART_VIP_MANAGER
 
 
 NEW_CLIENT = Need(
     "a client is declared",
-    afterwards=(_by_hand(ALL, "give them their files"), Step(PATRONI, f"use {FIXED_PATRONI}")),
+    afterwards=(
+        _by_hand(ALL, "give them their files"),
+        ClientStep(PATRONI, f"use {FIXED_PATRONI}"),
+    ),
     changes_files=True,
 )
 STRICTER_LOGINS = Need(
     "etcd begins to require a login for the member list and for lease renewals, as it does from"
     " 3.5.28 and 3.6.9 on",
     before=(
-        Step(
+        ClientStep(
             PATRONI,
             f"update it to {FIXED_PATRONI}; an older one may demote its primary, at the latest in"
             " the next rolling restart, and fail to start again",
         ),
     ),
-    afterwards=(Step(PATRONI, f"if it is not {FIXED_PATRONI}, update it at once"),),
+    afterwards=(ClientStep(PATRONI, f"if it is not {FIXED_PATRONI}, update it at once"),),
     interrupts=True,
 )
 ADOPTION = Need(
     "an adoption restarts the members of an etcd that requires a login for lease renewals",
     before=(
-        Step(
+        ClientStep(
             PATRONI,
             f"check that it is {FIXED_PATRONI}; an older one that has outlived an upgrade of etcd"
             " may demote its primary",
@@ -150,11 +153,11 @@ ADOPTION = Need(
 AUTHENTICATION = Need(
     Text("authentication is turned on ({etcd_auth})"),
     before=(
-        Step(PATRONI, f"update it to {FIXED_PATRONI}"),
-        Step(PATRONI, _PAUSE, pauses=True),
+        ClientStep(PATRONI, f"update it to {FIXED_PATRONI}"),
+        ClientStep(PATRONI, _PAUSE, pauses=True),
         _by_hand(ALL, "give them a user and its password, or they are cut off"),
     ),
-    afterwards=(Step(PATRONI, f"restart it on each database server, {_RESUME}"),),
+    afterwards=(ClientStep(PATRONI, f"restart it on each database server, {_RESUME}"),),
     interrupts=True,
 )
 SOME_ENDPOINTS = Need(
@@ -173,10 +176,10 @@ SOME_ENDPOINTS = Need(
 )
 ALL_ENDPOINTS = Need(
     Text("no endpoint stays, because all voters get another {etcd_port}, move or are replaced"),
-    before=(Step(PATRONI, f"{_PAUSE}, or it may demote its primary", pauses=True),),
+    before=(ClientStep(PATRONI, f"{_PAUSE}, or it may demote its primary", pauses=True),),
     afterwards=(
         _by_hand(ALL, "give them the new endpoints, without which they cannot reach etcd"),
-        Step(
+        ClientStep(
             PATRONI,
             f"restart it on each database server, the primary first, {_RESUME}",
         ),
@@ -189,29 +192,29 @@ ALL_ENDPOINTS = Need(
 RESTORE = Need(
     "a restore replaces the data",
     before=(
-        Step(
+        ClientStep(
             PATRONI,
             f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary",
             pauses=True,
         ),
     ),
     afterwards=(
-        Step(
+        ClientStep(
             PATRONI,
             f"if you paused it, run `patronictl resume` {EACH_GROUP} once `patronictl list` shows"
             " every member and the Leader; schedule any switchover again",
         ),
-        Step(
+        ClientStep(
             VIP_MANAGER,
             "restart it on each database server if it is older than 5.0, or it may keep the"
             " address on the former primary",
         ),
-        Step(
+        ClientStep(
             KUBERNETES,
             "restart all API servers, then the controller managers, schedulers and kubelets, whose"
             " caches are newer than the data",
         ),
-        Step(GENERIC, "they must log in again, read their keys again and start new watches"),
+        ClientStep(GENERIC, "they must log in again, read their keys again and start new watches"),
     ),
     interrupts=True,
 )
@@ -258,7 +261,7 @@ CERTIFICATES = Need(
 REMOVED_NAMES = Need(
     Text("the members' certificates lose names ({etcd_cert_names})"),
     before=(
-        Step(ALL, "give other endpoints to those that connect by one of these names"),
+        ClientStep(ALL, "give other endpoints to those that connect by one of these names"),
         _CHECK_FILES,
     ),
     interrupts=True,
@@ -266,8 +269,8 @@ REMOVED_NAMES = Need(
 NARROWER_TLS = Need(
     Text("the members accept fewer TLS versions or cipher suites ({etcd_options})"),
     before=(
-        Step(ALL, "check that they support one of those that stay, or their handshakes fail"),
-        Step(PATRONI, "check the OpenSSL of its Python; without etcd it demotes its primary"),
+        ClientStep(ALL, "check that they support one of those that stay, or their handshakes fail"),
+        ClientStep(PATRONI, "check the OpenSSL of its Python; without etcd it demotes its primary"),
     ),
     interrupts=True,
 )
@@ -310,17 +313,25 @@ OTHER_LOGIN = Need(
 ROOT_PASSWORD = Need(
     "root's password changes",
     before=(
-        Step(PATRONI, "pause it if it logs in as root, or it demotes its primary", pauses=True),
+        ClientStep(
+            PATRONI, "pause it if it logs in as root, or it demotes its primary", pauses=True
+        ),
     ),
     afterwards=(
-        Step(ALL, "give the new one to programs and shells that log in as root; others go on"),
+        ClientStep(
+            ALL, "give the new one to programs and shells that log in as root; others go on"
+        ),
     ),
 )
 LOST_PERMISSIONS = Need(
     "users lose access to keys",
     before=(
-        Step(ALL, "check that they no longer use these keys, or they get `permission denied`"),
-        Step(PATRONI, "leave it the keys of its cluster, without which it demotes its primary"),
+        ClientStep(
+            ALL, "check that they no longer use these keys, or they get `permission denied`"
+        ),
+        ClientStep(
+            PATRONI, "leave it the keys of its cluster, without which it demotes its primary"
+        ),
     ),
     interrupts=True,
     changes_files=True,
@@ -345,7 +356,7 @@ ENDED_CERTIFICATES = Need(
 RETURNING_LOGIN = Need(
     "logins by certificate are declared again",
     before=(
-        Step(
+        ClientStep(
             ALL,
             Text(
                 "a connection of a revoked certificate that is still open would get the new rights."
@@ -360,7 +371,7 @@ UNKNOWN_CERTIFICATES = Need(
     "a login by certificate begins, ends or is revoked, and the state may not know all"
     " certificates of the CA",
     afterwards=(
-        Step(
+        ClientStep(
             ALL,
             Text(
                 "a certificate of the same name from another stack, or from before a removal with"
@@ -373,18 +384,20 @@ UNKNOWN_CERTIFICATES = Need(
 PRUNING = Need(
     Text("unmanaged users are removed from now on ({etcd_unmanaged_access})"),
     before=(
-        Step(ALL, "declare every user in use, also those that Pigsty has created for Patroni"),
+        ClientStep(
+            ALL, "declare every user in use, also those that Pigsty has created for Patroni"
+        ),
         _SECOND_CLIENT,
     ),
     interrupts=True,
 )
 TOKENS = Need(
     "the kind of tokens or their keys change",
-    afterwards=(Step(GENERIC, "they must log in again after `invalid auth token`"),),
+    afterwards=(ClientStep(GENERIC, "they must log in again after `invalid auth token`"),),
 )
 LOST_ACCESS = Need(
     "a user, role, permission, password or certificate is taken away",
-    afterwards=(Step(ALL, OPEN_WATCHES),),
+    afterwards=(ClientStep(ALL, OPEN_WATCHES),),
 )
 TAKE_ACCESS_AWAY = frozenset({
     *(AUTHENTICATION, REVOCATION, LOCKOUT, ENDED_CERTIFICATES, OTHER_LOGIN),

@@ -10,7 +10,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Part, Text, aside, join, parts, render
 
 
-class Change(Enum):
+class EditKind(Enum):
     """An edit whose value the message does not name."""
 
     SET = "set"
@@ -27,14 +27,16 @@ class Edit(Part):
 
     parameter: str
     value: object
-    """The new value, or a `Change`."""
+    """The new value, or an `EditKind`."""
     instance: str = ""
     """The instance on whose host it is set; empty for the whole cluster."""
     is_parameter = True
 
     def render(self, terms: Terms) -> str:
         """The parameter in the reader's words."""
-        return terms.setting(self.parameter, None if isinstance(self.value, Change) else self.value)
+        return terms.setting(
+            self.parameter, None if isinstance(self.value, EditKind) else self.value
+        )
 
 
 @dataclass(frozen=True)

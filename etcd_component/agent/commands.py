@@ -13,13 +13,13 @@ from etcd_component.agent.rbac.options import (
     RetireOptions,
 )
 from etcd_component.agent.runtime import claim_file, formats, last_refusal, options, required_disks
-from etcd_component.agent.runtime.frame import Command, Program, Run
+from etcd_component.agent.runtime.frame import Program, Run, Subcommand
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.machine.paths import RUN, Paths
 
-_unlocked = partial(Command, limit=0, claimed=False)
+_unlocked = partial(Subcommand, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
-_backup = partial(Command, limit=6 * 3600, locks=(locking.BACKUP,))
+_backup = partial(Subcommand, limit=6 * 3600, locks=(locking.BACKUP,))
 """A command that takes a backup. It has its own lock: `pulumi up` need not wait for it."""
 _DEFRAG_SECONDS = 2 * 3600
 
@@ -29,7 +29,7 @@ COMMANDS = {
         "show the members on this machine, their versions, and what their peers report",
         for_people=True,
     ),
-    "preflight": Command(
+    "preflight": Subcommand(
         "preflight.command",
         "check this machine; changes nothing",
         options.PreflightCommandOptions,
@@ -37,7 +37,7 @@ COMMANDS = {
         locks=(),
         claimed=False,
     ),
-    "leave": Command(
+    "leave": Subcommand(
         "lifecycle.leave",
         "leave the cluster: hand over the leadership, remove the member, stop etcd",
         options.LeaveOptions,
@@ -46,7 +46,7 @@ COMMANDS = {
         limit=600,
         removes=True,
     ),
-    "uninstall": Command(
+    "uninstall": Subcommand(
         "install.uninstall",
         "uninstall everything that etcd-node installed here",
         options.UninstallOptions,
@@ -56,7 +56,7 @@ COMMANDS = {
         locks=("machine", "{cluster}"),
         removes=True,
     ),
-    "hand-back": Command(
+    "hand-back": Subcommand(
         "install.uninstall:after_hand_back",
         "return an adopted member to its former unit, and uninstall the rest",
         options.LeaveOptions,
@@ -70,20 +70,20 @@ COMMANDS = {
         options.BackupOptions,
         for_people=True,
     ),
-    "backups": Command(
+    "backups": Subcommand(
         "backup.show",
         "the backups in all targets, the newest first",
         for_people=True,
         limit=0,
     ),
-    "claim": Command(
+    "claim": Subcommand(
         "install.claim_machine",
         "preflight, and if it succeeds, install this program and claim the machine",
         options.ClaimOptions,
         locks=("machine", "{cluster}"),
         claimed=False,
     ),
-    "guard": Command(
+    "guard": Subcommand(
         "install.guard",
         "refuse to uninstall the member, and with --safeguard to let it leave, until --remove",
         options.GuardOptions,
@@ -91,125 +91,125 @@ COMMANDS = {
         limit=600,
         locks=(),
     ),
-    "removal-check": Command(
+    "removal-check": Subcommand(
         "install.guard:check_removal",
         "fail if an uninstall would erase a member that its cluster still lists",
         removes=True,
     ),
-    "binary": Command(
+    "binary": Subcommand(
         "install.binary",
         "install a version of etcd; the running one is kept",
         options.BinaryOptions,
         limit=600,
         locks=("programs",),
     ),
-    "tls": Command(
+    "tls": Subcommand(
         "pki.tls", "install CA bundle, certificate, key and CRL (stdin)", options.TlsOptions
     ),
-    "config": Command(
+    "config": Subcommand(
         "install.configure",
         "write etcd's configuration and its unit (stdin)",
         options.VersionOptions,
     ),
-    "join": Command(
+    "join": Subcommand(
         "lifecycle.join",
         "bootstrap the cluster, join it, or start the member again",
         options.JoinOptions,
         limit=600,
     ),
-    "move-start": Command(
+    "move-start": Subcommand(
         "lifecycle.move:begin", "start the member at its new address", options.MoveOptions
     ),
-    "move": Command(
+    "move": Subcommand(
         "lifecycle.move:finish",
         "tell the cluster the new addresses of its members (credentials on stdin)",
         options.MoveOptions,
         limit=600,
     ),
-    "rollout": Command(
+    "rollout": Subcommand(
         "lifecycle.rollout",
         "restart the member safely, if it runs outdated files",
         options.RolloutOptions,
         limit=600,
     ),
-    "renewals": Command(
+    "renewals": Subcommand(
         "clients.renewals",
         "wait for Patroni to renew its leases (request and credentials on stdin), as JSON",
         limit=300,
         locks=(),
     ),
-    "endpoint": Command(
+    "endpoint": Subcommand(
         "clients.endpoint",
         "since when clients can know this member, and which members serve, as JSON",
         limit=30,
         locks=(),
     ),
-    "handshakes": Command(
+    "handshakes": Subcommand(
         "clients.handshakes",
         "the failed handshakes of some hosts (stdin), as JSON; may reset their connections",
         locks=(),
     ),
-    "leader-zone": Command(
+    "leader-zone": Subcommand(
         "member.leader_zone:configure",
         "prefer these voters in every handover from now on",
         options.LeaderZoneOptions,
     ),
-    "place-leader": Command(
+    "place-leader": Subcommand(
         "member.leader_zone:place",
         "hand the leadership to one of these voters, unless one has it (credentials on stdin)",
         options.LeaderOptions,
         limit=60,
         locks=(),
     ),
-    "adopted": Command(
+    "adopted": Subcommand(
         "install.adoption:finish", "record that the adoption of the member has finished"
     ),
-    "access": Command(
+    "access": Subcommand(
         "rbac.access", "root, its role, and `auth enable` (credentials on stdin)", AccessOptions
     ),
-    "drop-role": Command(
+    "drop-role": Subcommand(
         "rbac.roles_and_users:drop_role", "remove a role", AccountOptions, removes=True
     ),
-    "drop-user": Command(
+    "drop-user": Subcommand(
         "rbac.roles_and_users:drop_user", "remove a user", AccountOptions, removes=True
     ),
-    "declare": Command(
+    "declare": Subcommand(
         "rbac.roles_and_users:declare",
         "create or update all roles and users (logins on stdin); report or --remove others",
         DeclareOptions,
         limit=600,
     ),
-    "hold": Command(
+    "hold": Subcommand(
         "lifecycle.hold:place", "keep logins and certificates (stdin) valid during a handover"
     ),
-    "outdated-logins": Command(
+    "outdated-logins": Subcommand(
         "rbac.handover:outdated",
         "the users that lack their new passwords (stdin), as JSON",
         AccountOptions,
         locks=(),
     ),
-    "interim-users": Command(
+    "interim-users": Subcommand(
         "rbac.handover:admit_interim",
         "create interim users with the new passwords (stdin); their names, as JSON",
         AccountOptions,
     ),
-    "retire": Command(
+    "retire": Subcommand(
         "rbac.handover:retire",
         "set the new passwords (stdin) of held users, and delete former users and roles",
         RetireOptions,
     ),
-    "release": Command(
+    "release": Subcommand(
         "lifecycle.hold:release", "end a part of the hold (stdin), and revoke its certificates"
     ),
-    "exporter": Command(
+    "exporter": Subcommand(
         "report.exporter", "serve node metrics (units on stdin)", options.RemovableOptions
     ),
-    "pigsty-paths": Command(
+    "pigsty-paths": Subcommand(
         "pki.pigsty_paths",
         "keep copies of the certificate files where Pigsty expects them",
         options.PigstyOptions,
     ),
-    "backup-config": Command(
+    "backup-config": Subcommand(
         "backup.schedule",
         "take backups from now on (settings on stdin)",
         options.RemovableOptions,
@@ -224,35 +224,35 @@ COMMANDS = {
         "take a backup before a change that is hard to undo",
         options.BackupFirstOptions,
     ),
-    "defrag-config": Command(
+    "defrag-config": Subcommand(
         "defrag.schedule",
         "defragment by rule from now on (settings on stdin)",
         options.RemovableOptions,
     ),
-    "defrag-if-due": Command(
+    "defrag-if-due": Subcommand(
         "defrag.by_rule",
         "defragment the member if its rule says so; called by its timer",
         limit=_DEFRAG_SECONDS,
         locks=(),  # It does not wait for them.
     ),
-    "space": Command(
+    "space": Subcommand(
         "defrag.on_request:space",
         "the databases of all members, as JSON, for `etcd-cluster defrag`",
         limit=0,
     ),
-    "reserve": Command(
+    "reserve": Subcommand(
         "defrag.on_request:reserve",
         "print this node's clock, for callers of release 0.4; `defrag` needs no reservation",
         locks=(),
     ),
-    "defrag": Command(
+    "defrag": Subcommand(
         "defrag.on_request:defragment",
         "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
         options.DefragOptions,
         limit=_DEFRAG_SECONDS,
         locks=("{cluster}", locking.BACKUP),
     ),
-    "disarm": Command(
+    "disarm": Subcommand(
         "defrag.on_request:disarm",
         "disarm NOSPACE if all members have room (credentials on stdin), for `etcd-cluster defrag`",
         limit=600,
@@ -273,39 +273,39 @@ COMMANDS = {
         "Patroni's scopes in the data and in a backup (targets on stdin), as JSON",
         options.CatalogOptions,
     ),
-    "restore-prepare": Command(
+    "restore-prepare": Subcommand(
         "restore.prepare",
         "restore a backup beside the data (targets on stdin)",
         options.PrepareOptions,
         limit=3 * 3600,
         locks=("{cluster}", locking.BACKUP),
     ),
-    "restore-stop": Command("restore.steps:stop", "stop for a restore", options.RestoreOptions),
-    "restore-read": Command(
+    "restore-stop": Subcommand("restore.steps:stop", "stop for a restore", options.RestoreOptions),
+    "restore-read": Subcommand(
         "restore.current:send",
         "Patroni's keys and logins in the stopped member, as JSON with secrets",
         options.RestoreOptions,
     ),
-    "restore-receive": Command(
+    "restore-receive": Subcommand(
         "restore.current:receive",
         "keep what the other members have read (on stdin) for the switch",
         options.RestoreOptions,
     ),
-    "restore-switch": Command(
+    "restore-switch": Subcommand(
         "restore.steps:switch",
         "serve the restored data (credentials on stdin)",
         options.SwitchOptions,
         limit=600,
     ),
-    "restore-reset": Command(
+    "restore-reset": Subcommand(
         "restore.steps:reset",
         "reset this member, so that it can join the restored cluster",
         options.RestoreOptions,
     ),
-    "restore-clean": Command(
+    "restore-clean": Subcommand(
         "restore.steps:clean", "delete the data from before a restore", options.RestoreOptions
     ),
-    "remove-member": Command(
+    "remove-member": Subcommand(
         "lifecycle.remove_member",
         "remove a member whose machine is lost",
         options.RemoveMemberOptions,
@@ -336,7 +336,7 @@ COMMANDS = {
         "the files in a directory or a target (stdin), as JSON, for `etcd-cluster backups`",
         options.BackupFilesOptions,
     ),
-    "backup-verify": Command(
+    "backup-verify": Subcommand(
         "backup.verify",
         "restore a snapshot (stdin) to verify it, for `etcd-cluster backup-verify`",
         options.BackupVerifyOptions,

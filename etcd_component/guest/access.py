@@ -13,7 +13,7 @@ DISCOVERY = ("srv", "discovery_srv", "srv_domain")
 """Patroni's keys for a search in DNS, which beats `hosts`."""
 
 
-class Paths(NamedTuple):
+class TlsPaths(NamedTuple):
     """The three files of TLS; empty for one that is not set."""
 
     ca: str = ""
@@ -21,11 +21,11 @@ class Paths(NamedTuple):
     key: str = ""
 
 
-class Access(NamedTuple):
+class ConnectionSettings(NamedTuple):
     """Endpoints, files and login."""
 
     urls: tuple[str, ...] = ()
-    paths: Paths = Paths()
+    paths: TlsPaths = TlsPaths()
     user: str = ""
     password: str = ""
 
@@ -40,7 +40,7 @@ class Access(NamedTuple):
         return self.user, self.password
 
 
-def of_section(etcd: Mapping[str, Any]) -> Access:
+def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL."""
     user, password = etcd.get("username"), etcd.get("password")
     hosts = etcd.get("hosts") or etcd.get("host") or []
@@ -51,9 +51,9 @@ def of_section(etcd: Mapping[str, Any]) -> Access:
         hosts = []
     if not isinstance(hosts, list):
         hosts = str(hosts).split(",")
-    return Access(
+    return ConnectionSettings(
         tuple(_url(str(host).strip(), etcd) for host in hosts),
-        Paths(*(str(etcd.get(key) or "") for key in ("cacert", "cert", "key"))),
+        TlsPaths(*(str(etcd.get(key) or "") for key in ("cacert", "cert", "key"))),
         str(user or ""),
         str(password or ""),
     )
@@ -65,11 +65,13 @@ def _url(host: str, etcd: Mapping[str, Any]) -> str:
     return f"{parts.scheme}://{address}" + ("" if parts.port else f":{etcd.get('port', _PORT)}")
 
 
-def of_variables(text: str) -> Access:
+def of_variables(text: str) -> ConnectionSettings:
     """Return what the text of `etcdctl.env` says."""
     found = systemd.variables(text)
     names = ("ENDPOINTS", "CACERT", "CERT", "KEY", "USER", "PASSWORD")
     urls, ca, cert, key, user, password = (found.get(f"ETCDCTL_{name}", "") for name in names)
     if not password:
         user, _, password = user.partition(":")
-    return Access(tuple(filter(None, urls.split(","))), Paths(ca, cert, key), user, password)
+    return ConnectionSettings(
+        tuple(filter(None, urls.split(","))), TlsPaths(ca, cert, key), user, password
+    )

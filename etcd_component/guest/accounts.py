@@ -14,7 +14,7 @@ from typing import NamedTuple
 _LARGEST = 4 * 1024 * 1024
 
 
-class Account(NamedTuple):
+class UnixAccount(NamedTuple):
     """A user with its group."""
 
     name: str
@@ -23,24 +23,24 @@ class Account(NamedTuple):
     groups: tuple[int, ...] = ()
 
 
-def find(user: str | int) -> Account | None:
+def find(user: str | int) -> UnixAccount | None:
     """Return the user with this name or number; None if the name does not exist."""
     is_number = str(user).isdigit()
     try:
         entry = pwd.getpwuid(int(user)) if is_number else pwd.getpwnam(str(user))
     except KeyError:
-        return Account(str(user), int(user), int(user)) if is_number else None
+        return UnixAccount(str(user), int(user), int(user)) if is_number else None
     groups = os.getgrouplist(entry.pw_name, entry.pw_gid)
-    return Account(entry.pw_name, entry.pw_uid, entry.pw_gid, tuple(groups))
+    return UnixAccount(entry.pw_name, entry.pw_uid, entry.pw_gid, tuple(groups))
 
 
-def own() -> Account:
+def own() -> UnixAccount:
     """Return the user of this process."""
-    return Account("root", os.getuid(), os.getgid())
+    return UnixAccount("root", os.getuid(), os.getgid())
 
 
 @contextlib.contextmanager
-def acting_as(account: Account) -> Iterator[None]:
+def acting_as(account: UnixAccount) -> Iterator[None]:
     """Open files and sockets with the rights of a user, in all threads."""
     if account.uid == os.geteuid():
         yield
@@ -66,7 +66,7 @@ def read(path: Path | str) -> str:
         return stream.read().decode(errors="surrogateescape")
 
 
-def read_as(account: Account, path: Path | str) -> str:
+def read_as(account: UnixAccount, path: Path | str) -> str:
     """Return the text of a file; empty if the user cannot read it."""
     with acting_as(account), contextlib.suppress(OSError):
         return read(path)

@@ -18,19 +18,19 @@ from etcd_component.guest import (
     texts,
     yaml_edit,
 )
-from etcd_component.guest.access import Access
-from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.guest.access import ConnectionSettings
+from etcd_component.guest.configuration import ETCD3, ProgramConfiguration
 from etcd_component.guest.installations import LINK, PATRONI
 from etcd_component.guest.placement import Placement
 from etcd_component.guest.safe_files import File
 from etcd_component.guest.texts import PATRONI_FILE
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.protocol.delivery import Request
+from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 _GROUP_READS, _NOT_OWNER = 0o040, 0o077
 
 
-class Edit(NamedTuple):
+class FileEdit(NamedTuple):
     """A change of a program's own file."""
 
     path: Path
@@ -42,14 +42,14 @@ class Changes(NamedTuple):
     """The end state of a place, and the steps that are missing."""
 
     place: Placement
-    wanted: Access
+    wanted: ConnectionSettings
     files: dict[str, File]
     stale: tuple[str, ...]
     """The names of those `files` that are not in place."""
-    edit: Edit | None = None
+    edit: FileEdit | None = None
     link: Path | None = None
     """A link to our file that Patroni's directory lacks."""
-    result: Configuration | None = None
+    result: ProgramConfiguration | None = None
     """What the program will read."""
 
     @property
@@ -59,9 +59,9 @@ class Changes(NamedTuple):
         return tuple(str(path) for path in (*own, self.edit and self.edit.path, self.link) if path)
 
 
-def wanted_access(request: Request, place: Placement) -> Access:
+def wanted_access(request: DeliveryRequest, place: Placement) -> ConnectionSettings:
     """Return what the request's files say in a place."""
-    return Access(
+    return ConnectionSettings(
         identity.urls(request),
         place.paths,
         request.user if request.password or request.kind == PATRONI else "",
@@ -70,7 +70,10 @@ def wanted_access(request: Request, place: Placement) -> Access:
 
 
 def decide(
-    request: Request, place: Placement, found: Configuration | None, ours: Sequence[Configuration]
+    request: DeliveryRequest,
+    place: Placement,
+    found: ProgramConfiguration | None,
+    ours: Sequence[ProgramConfiguration],
 ) -> Changes:
     """Compare a place and a program's files with the request. Raises Refusal, OSError.
 
@@ -115,7 +118,7 @@ def decide(
     return Changes(place, wanted, files, stale, edit, link, result)
 
 
-def _has_proxies(request: Request, found: Configuration) -> bool:
+def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether Patroni's endpoints are working proxies, which are not ours to replace."""
     if not found.uses_proxies or {*found.access.endpoints} & {*request.endpoints}:
         return False
@@ -125,7 +128,7 @@ def _has_proxies(request: Request, found: Configuration) -> bool:
     return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
 
 
-def _file(request: Request, text: str, place: Placement, present: File | None) -> File:
+def _file(request: DeliveryRequest, text: str, place: Placement, present: File | None) -> File:
     file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
     if present and request.kind != PATRONI and present.uid == file.uid:
         # A program that we do not know may read them by its group.
@@ -141,7 +144,7 @@ def _is_in_place(name: str, file: File, present: File | None, place: Placement) 
     return name in place.names[:2] or not present.mode & ~file.mode & _NOT_OWNER
 
 
-def file_to_edit(request: Request, found: Configuration) -> Path | None:
+def file_to_edit(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
     """Return the file of the program that may take our keys."""
     if not found.is_patroni:
         return next(iter(found.texts), None)
@@ -149,7 +152,9 @@ def file_to_edit(request: Request, found: Configuration) -> Path | None:
     return survey.named_file(request, found) or next(copies, None)
 
 
-def _edit(request: Request, found: Configuration, own: Path | None, new: str) -> Edit | None:
+def _edit(
+    request: DeliveryRequest, found: ProgramConfiguration, own: Path | None, new: str
+) -> FileEdit | None:
     path = file_to_edit(request, found)
     if path is None or (own and safe_files.is_same(path, own)):
         return None
@@ -161,7 +166,7 @@ def _edit(request: Request, found: Configuration, own: Path | None, new: str) ->
     if text == before.text and not before.mode & _NOT_OWNER:
         return None
     owner = account if account.uid else before
-    return Edit(path, before, File(text, owner.uid, owner.gid, label=before.label))
+    return FileEdit(path, before, File(text, owner.uid, owner.gid, label=before.label))
 
 
 def kept_copy(path: Path) -> Path:
@@ -175,8 +180,12 @@ def changed_meanwhile(path: Path) -> Refusal:
 
 
 def _predicted(
-    found: Configuration, own: Path, text: str | None, edit: Edit | None, link: Path | None = None
-) -> Configuration:
+    found: ProgramConfiguration,
+    own: Path,
+    text: str | None,
+    edit: FileEdit | None,
+    link: Path | None = None,
+) -> ProgramConfiguration:
     after = dict(found.texts)
     if text is not None:
         config = found.installation.config
@@ -195,7 +204,7 @@ def _predicted(
 
 
 def _missing_link(
-    request: Request, result: Configuration, own: Path, wanted: Access
+    request: DeliveryRequest, result: ProgramConfiguration, own: Path, wanted: ConnectionSettings
 ) -> Path | None:
     config = result.installation.config
     if not (config and config.is_dir()) or file_to_edit(request, result):
@@ -205,7 +214,7 @@ def _missing_link(
     return config / LINK
 
 
-def _linked_text(found: Configuration, link: Path, text: str) -> str:
+def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
     """Return our file without a scope or namespace that would replace Patroni's own."""
     if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
@@ -217,12 +226,12 @@ def _linked_text(found: Configuration, link: Path, text: str) -> str:
     return yaml_edit.edited(text, (), dict.fromkeys(others), link)
 
 
-def _kept(found: Configuration, offered: Mapping[str, Any]) -> dict[str, Any]:
+def _kept(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings that decide a Patroni's keys. Only a new one takes any that it lacks."""
     return found.values if found.dcs and found.keys else {**offered, **found.values}
 
 
-def _check_user(other: Configuration, place: Placement) -> None:
+def _check_user(other: ProgramConfiguration, place: Placement) -> None:
     """Refuse to give the key of another program to a user that is not its own."""
     user = other.installation.account
     is_shared = safe_files.is_same(other.access.paths.key, place.paths.key)
@@ -234,7 +243,7 @@ def _check_user(other: Configuration, place: Placement) -> None:
         )
 
 
-def _check_rest(found: Configuration, result: Configuration) -> None:
+def _check_rest(found: ProgramConfiguration, result: ProgramConfiguration) -> None:
     """Refuse unless Patroni keeps its keys, and all settings outside `etcd3`."""
 
     def rest(values: dict[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from etcd_component.guest import access, accounts, safe_files, yaml_edit
-from etcd_component.guest.access import Access, Paths
+from etcd_component.guest.access import ConnectionSettings, TlsPaths
 from etcd_component.guest.installations import PATRONI, Installation
 from etcd_component.guest.yaml_edit import section
 from etcd_component.shared.io.output import Refusal
@@ -32,7 +32,7 @@ VIP_KEYS = {
 """Patroni's names for the keys of vip-manager."""
 
 
-class Configuration(NamedTuple):
+class ProgramConfiguration(NamedTuple):
     """What a program reads."""
 
     installation: Installation
@@ -40,7 +40,7 @@ class Configuration(NamedTuple):
     layers: dict[str, dict[str, Any]]
     """The settings of each file, variable and flag. Later ones win."""
     values: dict[str, Any]
-    access: Access
+    access: ConnectionSettings
 
     @property
     def is_patroni(self) -> bool:
@@ -105,7 +105,7 @@ def prefix(values: Mapping[str, Any]) -> str:
     return re.sub("/+", "/", f"/{values.get('namespace', 'service')}/{values['scope']}/{group}/")
 
 
-def read(installation: Installation) -> Configuration:
+def read(installation: Installation) -> ProgramConfiguration:
     """Read the files with the rights of the program's user. Raises Refusal."""
     try:
         with accounts.acting_as(installation.account):
@@ -126,7 +126,7 @@ def _files(config: Path | None) -> list[Path]:
     return [config] if config and config.exists() else []
 
 
-def evaluated(installation: Installation, texts: Mapping[Path, str]) -> Configuration:
+def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramConfiguration:
     """Return the configuration of a program whose files have these texts. Raises Refusal."""
     layers = {str(path): yaml_edit.load(texts[path], path) for path in sorted(texts)}
     environment = installation.environment
@@ -143,8 +143,10 @@ def evaluated(installation: Installation, texts: Mapping[Path, str]) -> Configur
         found = access.of_section(etcd_section(installation.kind, values))
     except ValueError:
         raise Refusal(f"{installation.title} has an invalid endpoint. Fix: correct it") from None
-    paths = Paths(*(path and str(installation.directory / path) for path in found.paths))
-    return Configuration(installation, dict(texts), layers, values, found._replace(paths=paths))
+    paths = TlsPaths(*(path and str(installation.directory / path) for path in found.paths))
+    return ProgramConfiguration(
+        installation, dict(texts), layers, values, found._replace(paths=paths)
+    )
 
 
 def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:

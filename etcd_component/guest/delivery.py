@@ -19,18 +19,18 @@ from etcd_component.guest import (
     writing,
 )
 from etcd_component.guest.changes import Changes
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import PATRONI
-from etcd_component.guest.survey import Survey
+from etcd_component.guest.survey import ProgramSurvey
 from etcd_component.shared.io.output import Refusal, rendered
 from etcd_component.shared.protocol.delivery import (
     LOOK,
     PASSWORD,
     RELOAD,
     USER,
-    Program,
-    Report,
-    Request,
+    ClientProgram,
+    DeliveryReport,
+    DeliveryRequest,
 )
 
 START_SECONDS = 1.0
@@ -40,7 +40,7 @@ START_SECONDS = 1.0
 class _Target(NamedTuple):
     """A program, or none, with what it lacks."""
 
-    found: Configuration | None
+    found: ProgramConfiguration | None
     changes: Changes
     error: str = ""
 
@@ -48,7 +48,7 @@ class _Target(NamedTuple):
 class Visit:
     """The work for one client. It looks again after each change, and reports only what it sees."""
 
-    def __init__(self, request: Request, siblings: Collection[str] = ()) -> None:
+    def __init__(self, request: DeliveryRequest, siblings: Collection[str] = ()) -> None:
         """Take the first look. `siblings` are the other clients here. Raises Refusal, OSError."""
         self._request, self._siblings = request, siblings
         self._errors: list[str] = []
@@ -56,7 +56,7 @@ class Visit:
         self._reloaded: set[tuple[str, str]] = set()
         self._look()
 
-    def run(self) -> Report:
+    def run(self) -> DeliveryReport:
         """Do what the request's mode allows. Raises Refusal, OSError."""
         mode = self._request.mode
         if mode == RELOAD or (mode != LOOK and any(each.changes.paths for each in self._targets)):
@@ -72,10 +72,10 @@ class Visit:
         return self._report()
 
     def _look(self) -> None:
-        self._survey: Survey = survey.take(self._request)
+        self._survey: ProgramSurvey = survey.take(self._request)
         self._targets = [*map(self._target, self._survey.ours)] or [self._target(None)]
 
-    def _target(self, found: Configuration | None) -> _Target:
+    def _target(self, found: ProgramConfiguration | None) -> _Target:
         place = placement.choose(self._request, self._survey, found, self._siblings)
         try:
             return _Target(found, changes.decide(self._request, place, found, self._survey.ours))
@@ -125,7 +125,7 @@ class Visit:
                 self._errors.append(str(refusal))
         self._look()
 
-    def _load(self, found: Configuration | None, program: Program) -> None:
+    def _load(self, found: ProgramConfiguration | None, program: ClientProgram) -> None:
         if not program.settings.login_works:
             raise Refusal(
                 f"{program.unit or 'Patroni'} keeps what it has loaded, because a login with its"
@@ -148,7 +148,7 @@ class Visit:
     def _outdated(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(path for each in self._targets for path in each.changes.paths))
 
-    def _report(self) -> Report:
+    def _report(self) -> DeliveryReport:
         request, first = self._request, self._targets[0].changes
         programs = [
             reporting.of_program(request, each.changes, each.found)
@@ -169,7 +169,7 @@ class Visit:
             if not (other.has_other_scope and self._survey.ours)
         ]
         errors = [*self._errors, *(each.error for each in self._targets if each.error)]
-        return Report(
+        return DeliveryReport(
             request.client,
             error="; ".join(rendered(each) for each in dict.fromkeys(errors)),
             directory=str(first.place.directory),
@@ -183,7 +183,7 @@ class Visit:
             notes=tuple(self._notes(programs)),
         )
 
-    def _notes(self, programs: list[Program]) -> Iterator[str]:
+    def _notes(self, programs: list[ClientProgram]) -> Iterator[str]:
         request = self._request
         owner = installations.usual_owner(request)
         if not self._targets[0].changes.place.owner.uid and not accounts.find(owner):

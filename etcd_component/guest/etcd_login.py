@@ -14,8 +14,8 @@ from etcd_component.etcd_api import errors
 from etcd_component.etcd_api.auth import prefix_end
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.guest import accounts
-from etcd_component.guest.access import Access
-from etcd_component.guest.accounts import Account
+from etcd_component.guest.access import ConnectionSettings
+from etcd_component.guest.accounts import UnixAccount
 from etcd_component.guest.installations import PATRONI, VIP_MANAGER
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.values.json_object import json_object
@@ -27,7 +27,7 @@ _T = TypeVar("_T")
 _Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
 
 
-def log_in(account: Account, access: Access, kind: str, keys: str) -> None:
+def log_in(account: UnixAccount, access: ConnectionSettings, kind: str, keys: str) -> None:
     """Log in, and try the rights that this kind of client needs on its keys. Raises ApiError."""
 
     def try_rights(call: _Call) -> None:
@@ -43,7 +43,7 @@ def log_in(account: Account, access: Access, kind: str, keys: str) -> None:
     _ask(account, access, try_rights, needs_gateway=kind == PATRONI)
 
 
-def read(account: Account, access: Access, keys: Sequence[str]) -> list[str | None]:
+def read(account: UnixAccount, access: ConnectionSettings, keys: Sequence[str]) -> list[str | None]:
     """Return the values of keys, and None for a missing one. Raises ApiError."""
 
     def value(call: _Call, key: str) -> str | None:
@@ -55,7 +55,7 @@ def read(account: Account, access: Access, keys: Sequence[str]) -> list[str | No
     return _ask(account, access, lambda call: [value(call, key) for key in keys]) or []
 
 
-def cluster_ids(account: Account, access: Access) -> set[str]:
+def cluster_ids(account: UnixAccount, access: ConnectionSettings) -> set[str]:
     """Return the IDs of the clusters at those endpoints that tell it."""
 
     def cluster_id(url: str) -> str:
@@ -69,7 +69,7 @@ def cluster_ids(account: Account, access: Access) -> set[str]:
         return {*for_each(cluster_id, access.urls)} - {""}
 
 
-def answers_without_tls(access: Access) -> bool:
+def answers_without_tls(access: ConnectionSettings) -> bool:
     """Return whether an etcd answers plain HTTP at an endpoint, as none of ours does."""
 
     def answers(url: str) -> bool:
@@ -83,7 +83,9 @@ def answers_without_tls(access: Access) -> bool:
     return any(for_each(answers, [url for url in access.urls if url.startswith("http://")]))
 
 
-def handshakes(account: Account, access: Access) -> dict[str, errors.ApiError | None]:
+def handshakes(
+    account: UnixAccount, access: ConnectionSettings
+) -> dict[str, errors.ApiError | None]:
     """Return for each URL why TLS with it fails, or None."""
 
     def attempt(url: str) -> errors.ApiError | None:
@@ -98,7 +100,11 @@ def handshakes(account: Account, access: Access) -> dict[str, errors.ApiError | 
 
 
 def _ask(
-    account: Account, access: Access, question: Callable[[_Call], _T], *, needs_gateway: bool = True
+    account: UnixAccount,
+    access: ConnectionSettings,
+    question: Callable[[_Call], _T],
+    *,
+    needs_gateway: bool = True,
 ) -> _T | None:
     """Ask the first member that answers.
 
@@ -123,7 +129,9 @@ def _ask(
     raise failure
 
 
-def _logged_in(connection: Connection, access: Access, question: Callable[[_Call], _T]) -> _T:
+def _logged_in(
+    connection: Connection, access: ConnectionSettings, question: Callable[[_Call], _T]
+) -> _T:
     def attempt() -> _T:
         login = {"name": access.user, "password": access.password}
         token = connection.log_in(login, _SECONDS) if access.password else ""
@@ -134,7 +142,7 @@ def _logged_in(connection: Connection, access: Access, question: Callable[[_Call
     return attempt()
 
 
-def _context(account: Account, access: Access) -> ssl.SSLContext:
+def _context(account: UnixAccount, access: ConnectionSettings) -> ssl.SSLContext:
     ca, cert, key = access.paths
     if not (ca and cert):
         raise errors.ApiError("it has no certificate or no CA")

@@ -10,21 +10,26 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import accounts, configuration, etcd_login
-from etcd_component.guest.access import Access, Paths
-from etcd_component.guest.accounts import Account
-from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.guest.access import ConnectionSettings, TlsPaths
+from etcd_component.guest.accounts import UnixAccount
+from etcd_component.guest.configuration import ETCD3, ProgramConfiguration
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.delivery import CA_FILE, CERTIFICATE_FILE, KEY_FILE, Request
+from etcd_component.shared.protocol.delivery import (
+    CA_FILE,
+    CERTIFICATE_FILE,
+    KEY_FILE,
+    DeliveryRequest,
+)
 
 _MIGRATE = "Fix: to change the DCS, follow `etcd-cluster help move-patroni`"
 
 
-def urls(request: Request) -> tuple[str, ...]:
+def urls(request: DeliveryRequest) -> tuple[str, ...]:
     """Return the URLs of our voters."""
     return tuple(f"https://{endpoint}" for endpoint in request.endpoints)
 
 
-def has_scope(request: Request, found: Configuration) -> bool:
+def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether the client may use the program's keys, or may still give it some."""
     config = found.installation.config
     if not found.dcs and config and config.is_dir():
@@ -36,7 +41,7 @@ def has_scope(request: Request, found: Configuration) -> bool:
     return found.keys.startswith(request.keys) or not found.keys
 
 
-def other_dcs(request: Request, found: Configuration) -> str:
+def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
     """Return why the program's DCS is not shown to be our cluster; empty if it is or has none."""
     installation = found.installation
     if found.dcs not in {"", ETCD3}:
@@ -56,7 +61,9 @@ def other_dcs(request: Request, found: Configuration) -> str:
     )
 
 
-def leads_to_us(request: Request, account: Account, access: Access) -> bool | None:
+def leads_to_us(
+    request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
+) -> bool | None:
     """Return whether endpoints are those of our cluster; None if they do not tell.
 
     One of our members may have the address of a former member of another etcd, so the other
@@ -72,7 +79,7 @@ def leads_to_us(request: Request, account: Account, access: Access) -> bool | No
     return True if {*access.endpoints} & {*request.endpoints} else None
 
 
-def _was_here(request: Request, found: Configuration) -> bool:
+def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether a program used our cluster, although none of its endpoints says so.
 
     A common CA alone shows nothing, because two clusters may share one.
@@ -104,14 +111,14 @@ def _was_here(request: Request, found: Configuration) -> bool:
     )
 
 
-def _has_key(request: Request, key: str) -> bool:
+def _has_key(request: DeliveryRequest, key: str) -> bool:
     with contextlib.suppress(errors.ApiError), _requested(request) as ours:
         return etcd_login.read(accounts.own(), ours, [key]) != [None]
     return False
 
 
 @contextlib.contextmanager
-def _requested(request: Request) -> Iterator[Access]:
+def _requested(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
     """Yield the access of the request, with its files only in memory."""
     with contextlib.ExitStack() as stack:
         paths = []
@@ -123,4 +130,4 @@ def _requested(request: Request) -> Iterator[Access]:
             )
             paths.append(f"/proc/self/fd/{file.fileno()}")
             Path(paths[-1]).write_text(request.files[name], encoding="utf-8")
-        yield Access(urls(request), Paths(*paths), request.user, request.password)
+        yield ConnectionSettings(urls(request), TlsPaths(*paths), request.user, request.password)

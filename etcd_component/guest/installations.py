@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest import accounts, processes, safe_files, systemd
-from etcd_component.guest.accounts import Account
+from etcd_component.guest.accounts import UnixAccount
 from etcd_component.guest.processes import Process
 from etcd_component.guest.systemd import Unit
-from etcd_component.shared.protocol.delivery import Request
+from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 PATRONI, VIP_MANAGER = "patroni", "vip-manager"
 ETC = Path("/etc")
@@ -23,7 +23,7 @@ class Installation(NamedTuple):
     """How a program runs, or would be started."""
 
     kind: str
-    account: Account
+    account: UnixAccount
     unit: Unit | None = None
     process: Process | None = None
     config: Path | None = None
@@ -60,16 +60,16 @@ class Installation(NamedTuple):
         return self.unit_name or ("Patroni" if self.kind == PATRONI else self.kind)
 
 
-def usual_owner(request: Request) -> str:
+def usual_owner(request: DeliveryRequest) -> str:
     """Return the user that the client names, or that of its kind."""
     return request.owner or ("postgres" if request.kind == PATRONI else "root")
 
 
-def _usual_account(request: Request) -> Account:
+def _usual_account(request: DeliveryRequest) -> UnixAccount:
     return accounts.find(usual_owner(request)) or accounts.own()
 
 
-def find(request: Request) -> list[Installation]:
+def find(request: DeliveryRequest) -> list[Installation]:
     """Return all of the client's kind, whatever their scope. Raises Refusal."""
     named = [request.unit] if request.unit else []
     if request.kind not in {PATRONI, VIP_MANAGER}:
@@ -85,7 +85,7 @@ def find(request: Request) -> list[Installation]:
     return found + _without_unit(request, found)
 
 
-def _debian_units(request: Request) -> list[str]:
+def _debian_units(request: DeliveryRequest) -> list[str]:
     """Return instances such as `patroni@15-main`, which systemd forgets while they are stopped."""
     names = sorted(file.stem for file in (ETC / PATRONI).glob("*.yml"))
     return [
@@ -98,7 +98,7 @@ def _has_process(unit: Unit, running: Sequence[Process]) -> bool:
 
 
 def _running(
-    request: Request, running: Sequence[Process], units: Sequence[Unit]
+    request: DeliveryRequest, running: Sequence[Process], units: Sequence[Unit]
 ) -> Iterator[Installation]:
     owner = accounts.find(usual_owner(request))
     users = {owner.uid if owner else None, 0 if request.kind == VIP_MANAGER else None}
@@ -111,11 +111,11 @@ def _running(
             yield _installation(request, unit, process)
 
 
-def _is_of_kind(request: Request, unit: Unit) -> bool:
+def _is_of_kind(request: DeliveryRequest, unit: Unit) -> bool:
     return unit.name == request.unit or request.kind in unit.name
 
 
-def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
+def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Installation]:
     variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_TRIGGER_KEY")
     for unit in units:
         found = _installation(request, unit, None)
@@ -126,7 +126,7 @@ def _stopped(request: Request, units: Sequence[Unit]) -> Iterator[Installation]:
             yield found
 
 
-def _without_unit(request: Request, found: Sequence[Installation]) -> list[Installation]:
+def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> list[Installation]:
     """Return a stopped Patroni that only its files give away."""
     is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
     if request.config and Path(request.config).exists():
@@ -150,7 +150,9 @@ def _covers(one: Installation, other: Installation) -> bool:
     )
 
 
-def _installation(request: Request, unit: Unit | None, process: Process | None) -> Installation:
+def _installation(
+    request: DeliveryRequest, unit: Unit | None, process: Process | None
+) -> Installation:
     start = process or unit
     assert start
     account = start.account if isinstance(start, Process) else accounts.find(start.user)

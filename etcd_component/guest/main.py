@@ -12,7 +12,7 @@ from dataclasses import asdict
 
 from etcd_component.guest.delivery import Visit
 from etcd_component.shared.io.output import Refusal, print_json
-from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, Report, Request
+from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, DeliveryReport, DeliveryRequest
 
 _LONGEST_SECONDS = 600
 """A guest that hangs, as on a dead mount, must give up its lock."""
@@ -29,11 +29,11 @@ def main() -> None:
     signal.alarm(_LONGEST_SECONDS)
     # Another user may be unable to read Python's library, so load the codec of host names now.
     "host".encode("idna")
-    requests = [Request(**record) for record in records]
+    requests = [DeliveryRequest(**record) for record in records]
     print_json({"reports": [*map(asdict, serve(requests))]})
 
 
-def serve(requests: Sequence[Request]) -> list[Report]:
+def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
     """Return the reports. One client's failure does not affect the next."""
     names = {request.client for request in requests}
     return [
@@ -41,7 +41,7 @@ def serve(requests: Sequence[Request]) -> list[Report]:
     ]
 
 
-def _served(request: Request, siblings: set[str]) -> Report:
+def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
     try:
         return Visit(request, siblings).run()
     except Refusal as refusal:
@@ -52,4 +52,4 @@ def _served(request: Request, siblings: set[str]) -> Report:
     except Exception as error:  # noqa: BLE001 - its text may quote a password
         frame = traceback.extract_tb(error.__traceback__)[-1]
         problem = f"unexpected {type(error).__name__} in {frame.filename}, line {frame.lineno}"
-    return Report(request.client, problem)
+    return DeliveryReport(request.client, problem)

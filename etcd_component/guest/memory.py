@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest import file_set, safe_files
-from etcd_component.guest.access import Paths
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.access import TlsPaths
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.processes import Process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -31,16 +31,16 @@ LOCK_SECONDS = 40
 class Loaded(NamedTuple):
     """What is known of a process."""
 
-    paths: Paths
+    paths: TlsPaths
     has_login: bool = False
     """Whether it has the login that its files have now."""
     reload_is_due: bool = False
 
 
-def recall(found: Configuration, process: Process) -> Loaded:
+def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     """Return what a process has loaded."""
     note = json_object(files.read_text(_note(process)))
-    paths = Paths(*note.get("paths", found.access.paths))
+    paths = TlsPaths(*note.get("paths", found.access.paths))
     times = change_times(found)
     config = found.installation.config
     # Only the directory shows that a file was deleted.
@@ -49,11 +49,13 @@ def recall(found: Configuration, process: Process) -> Loaded:
     if is_as_started or note.get("loaded") == times:
         return Loaded(paths, has_login=True)
     if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
-        paths = Paths()  # They were edited by hand since its start, and the former ones are lost.
+        paths = (
+            TlsPaths()
+        )  # They were edited by hand since its start, and the former ones are lost.
     return Loaded(paths, reload_is_due=bool(note.get("due")))
 
 
-def note_start(found: Configuration) -> None:
+def note_start(found: ProgramConfiguration) -> None:
     """Note what a new Patroni has loaded, while no playbook has written its files again."""
     process = found.installation.process
     if not (found.is_patroni and process) or _note(process).exists():
@@ -71,13 +73,13 @@ def _birth(path: Path) -> int:
     return 0
 
 
-def remember(process: Process, paths: Paths, loaded: list[float] | None, *, due: bool) -> None:
+def remember(process: Process, paths: TlsPaths, loaded: list[float] | None, *, due: bool) -> None:
     """Note the paths of a process, and the `change_times` of files whose login it has."""
     text = json.dumps({"paths": paths, "loaded": loaded, "due": due})
     safe_files.replace(_note(process), safe_files.File(text, os.getuid(), os.getgid()))
 
 
-def change_times(found: Configuration) -> list[float]:
+def change_times(found: ProgramConfiguration) -> list[float]:
     """Return when each file, and each link to one, was last changed. No tool can set these."""
     times = []
     for path in found.texts:

@@ -21,17 +21,22 @@ from etcd_component.guest import (
     safe_files,
     yaml_edit,
 )
-from etcd_component.guest.access import Paths
-from etcd_component.guest.accounts import Account
-from etcd_component.guest.configuration import ETCD3, Configuration
+from etcd_component.guest.access import TlsPaths
+from etcd_component.guest.accounts import UnixAccount
+from etcd_component.guest.configuration import ETCD3, ProgramConfiguration
 from etcd_component.guest.installations import PATRONI, VIP_MANAGER
-from etcd_component.guest.survey import Survey
+from etcd_component.guest.survey import ProgramSurvey
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.delivery import CA_FILE, CERTIFICATE_FILE, KEY_FILE, Request
+from etcd_component.shared.protocol.delivery import (
+    CA_FILE,
+    CERTIFICATE_FILE,
+    KEY_FILE,
+    DeliveryRequest,
+)
 from etcd_component.shared.values.json_object import json_object
 
-USUAL_NAMES = Paths(CA_FILE, CERTIFICATE_FILE, KEY_FILE)
+USUAL_NAMES = TlsPaths(CA_FILE, CERTIFICATE_FILE, KEY_FILE)
 VARIABLES = "etcdctl.env"
 _BY_HAND = {
     PATRONI: "patroni/etcd",
@@ -47,22 +52,25 @@ class Placement(NamedTuple):
     """The place of one set of files."""
 
     directory: Path
-    names: Paths
-    owner: Account
+    names: TlsPaths
+    owner: UnixAccount
 
     @property
-    def paths(self) -> Paths:
+    def paths(self) -> TlsPaths:
         """Those of the CAs, the certificate and the key."""
-        return Paths(*(str(self.directory / name) for name in self.names))
+        return TlsPaths(*(str(self.directory / name) for name in self.names))
 
 
-def marker(request: Request) -> str:
+def marker(request: DeliveryRequest) -> str:
     """Return the text that says whose a set is."""
     return json.dumps({key: getattr(request, key) for key in ("cluster", "client", "kind", "keys")})
 
 
 def choose(
-    request: Request, survey: Survey, found: Configuration | None, siblings: Collection[str]
+    request: DeliveryRequest,
+    survey: ProgramSurvey,
+    found: ProgramConfiguration | None,
+    siblings: Collection[str],
 ) -> Placement:
     """Return the place for one program or for none. Raises Refusal, OSError.
 
@@ -88,7 +96,7 @@ def choose(
     )
 
 
-def _in_use(request: Request, found: Configuration) -> Path | None:
+def _in_use(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
     """Return the directory of the program's certificate, unless that is another tool's."""
     cert, key = Path(found.access.paths.cert), Path(found.access.paths.key)
     if cert == key or cert.parent != key.parent or "server" in {cert.stem, key.stem}:
@@ -112,7 +120,7 @@ def _in_use(request: Request, found: Configuration) -> Path | None:
 
 
 def _candidates(
-    request: Request, found: Configuration | None, in_use: Path | None
+    request: DeliveryRequest, found: ProgramConfiguration | None, in_use: Path | None
 ) -> Iterator[Path]:
     if request.directory:
         yield Path(request.directory)
@@ -133,7 +141,7 @@ def _candidates(
     yield from (clients / request.client, clients / f"{request.cluster}-{request.client}")
 
 
-def _is_marked(request: Request, directory: Path) -> bool:
+def _is_marked(request: DeliveryRequest, directory: Path) -> bool:
     with contextlib.suppress(OSError, Refusal):
         mark = json_object(safe_files.text(directory / file_set.MARKER))
         names = (request.client, *request.former_names)
@@ -141,11 +149,11 @@ def _is_marked(request: Request, directory: Path) -> bool:
     return False
 
 
-def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Paths:
+def _names(directory: Path, found: ProgramConfiguration | None, *, is_used: bool) -> TlsPaths:
     names = USUAL_NAMES
     if found and is_used:
         ca, cert, key = map(Path, found.access.paths)
-        names = Paths(CA_FILE, cert.name, key.name)
+        names = TlsPaths(CA_FILE, cert.name, key.name)
         has_cas = certificates.first(accounts.read_as(found.installation.account, ca))
         if ca.parent == cert.parent and ca != cert and (has_cas or file_set.is_linked(ca)):
             names = names._replace(ca=ca.name)
@@ -165,14 +173,16 @@ def _names(directory: Path, found: Configuration | None, *, is_used: bool) -> Pa
     return names._replace(ca=_SEPARATE_CA) if is_shared else names
 
 
-def _has_other_use(found: Configuration, path: Path) -> bool:
+def _has_other_use(found: ProgramConfiguration, path: Path) -> bool:
     """Return whether a file serves Patroni outside `etcd3`, as in its REST API."""
     rest = [value for key, value in found.values.items() if key != ETCD3]
     named = re.findall(r"'(/[^']*)'", repr(rest)) if found.is_patroni else []
     return any(safe_files.is_same(each, path) for each in named)
 
 
-def _owner(request: Request, survey: Survey, found: Configuration | None, key: Path) -> Account:
+def _owner(
+    request: DeliveryRequest, survey: ProgramSurvey, found: ProgramConfiguration | None, key: Path
+) -> UnixAccount:
     installation = found.installation if found else survey.service
     if not request.owner:
         if installation and installation.account.uid:
@@ -182,7 +192,7 @@ def _owner(request: Request, survey: Survey, found: Configuration | None, key: P
     return accounts.find(installations.usual_owner(request)) or accounts.own()
 
 
-def _other_program(place: Placement, survey: Survey) -> str:
+def _other_program(place: Placement, survey: ProgramSurvey) -> str:
     for other in survey.others:
         copied = place.directory / f"{other.installation.kind}.yml"
         if not other.found and copied.exists() and not (place.directory / file_set.MARKER).exists():
@@ -197,7 +207,7 @@ def _other_program(place: Placement, survey: Survey) -> str:
     return ""
 
 
-def _other_tool(place: Placement, found: Configuration | None) -> str:
+def _other_tool(place: Placement, found: ProgramConfiguration | None) -> str:
     """Recognize a certificate that only has the name of ours, which names no host."""
     cert = Path(place.paths.cert)
     if file_set.is_linked(cert) or (place.directory / VARIABLES).exists():
@@ -208,7 +218,7 @@ def _other_tool(place: Placement, found: Configuration | None) -> str:
 
 
 def _other_client(
-    request: Request, place: Placement, siblings: Collection[str], *, is_used: bool
+    request: DeliveryRequest, place: Placement, siblings: Collection[str], *, is_used: bool
 ) -> str:
     directory = place.directory
     mark = json_object(safe_files.text(directory / file_set.MARKER))
@@ -232,7 +242,7 @@ def _other_client(
     return "a client of another etcd" if is_ours is False else ""
 
 
-def _is_patronis(request: Request, place: Placement) -> bool:
+def _is_patronis(request: DeliveryRequest, place: Placement) -> bool:
     """Return whether Patroni has its files there, which vip-manager often shares."""
     if (place.directory / "patroni.yml").exists():
         return True
@@ -245,7 +255,7 @@ def _is_patronis(request: Request, place: Placement) -> bool:
     return False
 
 
-def has_scope(request: Request, text: str) -> bool:
+def has_scope(request: DeliveryRequest, text: str) -> bool:
     """Return whether the text of a `patroni.yml` names no keys but the client's."""
     with contextlib.suppress(Refusal):
         values = yaml_edit.load(text, "")

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest import accounts
-from etcd_component.guest.accounts import Account
+from etcd_component.guest.accounts import UnixAccount
 from etcd_component.shared.io import files
 
 
@@ -23,7 +23,7 @@ class Process(NamedTuple):
     parent: int
     ticks: int
     """Its start since the boot, which tells it from a later process with the same ID."""
-    account: Account
+    account: UnixAccount
     argv: list[str]
     environment: dict[str, str]
     directory: str

@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 
 from etcd_component.guest import accounts, configuration, file_events, memory, processes, systemd
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.processes import Process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -43,7 +43,7 @@ except Exception:
 """
 
 
-def reload(found: Configuration, process: Process) -> None:
+def reload(found: ProgramConfiguration, process: Process) -> None:
     """Reload Patroni, wait until it has, and note that. Raises Refusal, OSError."""
     title = found.installation.title
     times, paths = memory.change_times(found), memory.recall(found, process).paths
@@ -67,7 +67,7 @@ def reload(found: Configuration, process: Process) -> None:
     memory.remember(process, paths, times, due=False)
 
 
-def _obstacle(found: Configuration, process: Process) -> str:
+def _obstacle(found: ProgramConfiguration, process: Process) -> str:
     if not process.catches_hangup:
         return "it is just starting, and the signal would end it. Fix: update again"
     for key in ("data_dir", "config_dir"):
@@ -85,7 +85,7 @@ def _obstacle(found: Configuration, process: Process) -> str:
     return ""
 
 
-def _is_rejected(found: Configuration, process: Process) -> bool:
+def _is_rejected(found: ProgramConfiguration, process: Process) -> bool:
     """Let Patroni's own code read the files, as its user. A reload goes on after that error."""
     if "python" not in Path(process.argv[0]).name:
         return False
@@ -109,7 +109,7 @@ def _is_rejected(found: Configuration, process: Process) -> bool:
     return False
 
 
-def _steps(found: Configuration) -> list[Path]:
+def _steps(found: ProgramConfiguration) -> list[Path]:
     """Return the files that Patroni, `pg_ctl` and a running PostgreSQL open for a reload."""
     data = found.directory("postgresql", "data_dir")
     pid = accounts.read_as(found.installation.account, data / "postmaster.pid").partition("\n")[0]
@@ -118,7 +118,7 @@ def _steps(found: Configuration) -> list[Path]:
     return [max(found.texts), *(path for path in of_postgres if path.exists())]
 
 
-def _seconds(found: Configuration) -> float:
+def _seconds(found: ProgramConfiguration) -> float:
     """Return how long a cycle of Patroni may take, with its sleep."""
     ttl = str(json_object(accounts.read_as(found.installation.account, found.cache)).get("ttl"))
     return min(int(ttl) if ttl.isdigit() else 30, RELOAD_SECONDS)

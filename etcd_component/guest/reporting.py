@@ -18,27 +18,29 @@ from etcd_component.guest import (
     safe_files,
     texts,
 )
-from etcd_component.guest.access import Access
-from etcd_component.guest.accounts import Account
+from etcd_component.guest.access import ConnectionSettings
+from etcd_component.guest.accounts import UnixAccount
 from etcd_component.guest.changes import Changes, file_to_edit, kept_copy
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import Installation
 from etcd_component.guest.placement import VARIABLES
 from etcd_component.guest.survey import LeftAlone
 from etcd_component.shared.protocol import delivery
-from etcd_component.shared.protocol.delivery import Program, Request, Settings
+from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryRequest, FoundSettings
 
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[\w+/=\s]+-----END CERTIFICATE-----\n?")
 
 
-def of_directory(request: Request, changes: Changes) -> Settings:
+def of_directory(request: DeliveryRequest, changes: Changes) -> FoundSettings:
     """Return what the delivered files say."""
     place = changes.place
     found = access.of_variables(accounts.read_as(place.owner, place.directory / VARIABLES))
     return _settings(request, place.owner, found._replace(paths=place.paths), request.keys)
 
 
-def of_program(request: Request, changes: Changes, found: Configuration) -> Program:
+def of_program(
+    request: DeliveryRequest, changes: Changes, found: ProgramConfiguration
+) -> ClientProgram:
     """Return the report on a Patroni or vip-manager of the client."""
     installation, process = found.installation, found.installation.process
     result = changes.result or found
@@ -70,22 +72,24 @@ def of_program(request: Request, changes: Changes, found: Configuration) -> Prog
 
 
 def of_service(
-    request: Request, changes: Changes, service: Installation, settings: Settings
-) -> Program:
+    request: DeliveryRequest, changes: Changes, service: Installation, settings: FoundSettings
+) -> ClientProgram:
     """Return the report on the unit of a client, which is taken to read the delivered files."""
     return _with_age(request, changes, service, replace(_identified(service), settings=settings))
 
 
-def of_other(request: Request, other: LeftAlone) -> Program:
+def of_other(request: DeliveryRequest, other: LeftAlone) -> ClientProgram:
     """Return the report on a program that gets no settings."""
-    found = other.found.access if other.found else Access()
+    found = other.found.access if other.found else ConnectionSettings()
     settings = _settings(replace(request, tries_login=False), other.installation.account, found, "")
     program = _identified(other.installation, other.found)
     return replace(program, settings=settings, problem=other.problem, is_foreign=other.is_foreign)
 
 
-def _identified(installation: Installation, found: Configuration | None = None) -> Program:
-    program = Program(
+def _identified(
+    installation: Installation, found: ProgramConfiguration | None = None
+) -> ClientProgram:
+    program = ClientProgram(
         installation.unit_name, bool(installation.process), str(installation.config or "")
     )
     if not (found and found.is_patroni):
@@ -96,8 +100,8 @@ def _identified(installation: Installation, found: Configuration | None = None) 
 
 
 def _with_age(
-    request: Request, changes: Changes, installation: Installation, program: Program
-) -> Program:
+    request: DeliveryRequest, changes: Changes, installation: Installation, program: ClientProgram
+) -> ClientProgram:
     """Compare the start of a process with the last delivery. A user's own edit restarts nothing."""
     if not installation.process:
         return program
@@ -112,7 +116,9 @@ def _with_age(
     )
 
 
-def _settings(request: Request, account: Account, found: Access, keys: str) -> Settings:
+def _settings(
+    request: DeliveryRequest, account: UnixAccount, found: ConnectionSettings, keys: str
+) -> FoundSettings:
     ca, certificate, key = (accounts.read_as(account, path) for path in found.paths)
 
     def has(text: str, name: str) -> bool:
@@ -126,7 +132,7 @@ def _settings(request: Request, account: Account, found: Access, keys: str) -> S
         delivery.TRUST: has(ca, delivery.CA_FILE),
         delivery.ENDPOINTS: {*found.endpoints} == {*request.endpoints},
     }
-    settings = Settings(
+    settings = FoundSettings(
         found.user,
         found.endpoints,
         "".join(_CERTIFICATE.findall(certificate)),
@@ -142,7 +148,7 @@ def _settings(request: Request, account: Account, found: Access, keys: str) -> S
     return replace(settings, login_works=True)
 
 
-def _role(found: Configuration, in_effect: Access) -> str:
+def _role(found: ProgramConfiguration, in_effect: ConnectionSettings) -> str:
     keys = [f"{found.keys}leader", f"{found.keys}members/{found.name}"]
     with contextlib.suppress(errors.ApiError):
         leader, member = etcd_login.read(found.installation.account, in_effect, keys)
@@ -150,7 +156,7 @@ def _role(found: Configuration, in_effect: Access) -> str:
     return ""
 
 
-def _next_start(found: Configuration) -> Configuration:
+def _next_start(found: ProgramConfiguration) -> ProgramConfiguration:
     """Return the configuration with the variables that the unit has got since its start."""
     unit, process = found.installation.unit, found.installation.process
     if not (unit and process) or unit.environment.items() <= process.environment.items():
@@ -159,7 +165,7 @@ def _next_start(found: Configuration) -> Configuration:
     return configuration.evaluated(found.installation._replace(process=restarted), found.texts)
 
 
-def _older_login(found: Configuration) -> tuple[str, str]:
+def _older_login(found: ProgramConfiguration) -> tuple[str, str]:
     """Return the login in Patroni 4.1.4 and older, which ignore these variables if set alone."""
     variables = {name for name in found.layers if name.startswith("PATRONI_ETCD3_")}
     if variables and variables <= {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"}:
@@ -168,14 +174,16 @@ def _older_login(found: Configuration) -> tuple[str, str]:
     return found.access.login
 
 
-def _is_connected(request: Request, changes: Changes, result: Configuration) -> bool:
+def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
     """Return whether the program reads a file that has our keys."""
     own = changes.place.directory / f"{request.kind}.yml"
     reads_own = own.name in changes.files and result.reads(own)
     return reads_own or bool(changes.link or file_to_edit(request, result))
 
 
-def _overrides(request: Request, changes: Changes, result: Configuration) -> tuple[str, ...]:
+def _overrides(
+    request: DeliveryRequest, changes: Changes, result: ProgramConfiguration
+) -> tuple[str, ...]:
     wanted, names = changes.wanted, []
     is_connected = _is_connected(request, changes, result)
     for each in (result, _next_start(result)):
@@ -200,7 +208,7 @@ def _overrides(request: Request, changes: Changes, result: Configuration) -> tup
     return tuple(dict.fromkeys(names))
 
 
-def obstacle(request: Request, changes: Changes, result: Configuration) -> str:
+def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> str:
     """Return why a program will not read the requested settings, with the fix; else empty."""
     installation = result.installation
     if overrides := _overrides(request, changes, result):

@@ -6,38 +6,38 @@ from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest import accounts, configuration, identity, installations, safe_files
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import PATRONI, VIP_MANAGER, Installation
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.protocol.delivery import Request
+from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 
 class LeftAlone(NamedTuple):
     """A program that gets no settings."""
 
     installation: Installation
-    found: Configuration | None
+    found: ProgramConfiguration | None
     """None if it cannot be read."""
     problem: str
     is_foreign: bool = False
     has_other_scope: bool = False
 
 
-class Survey(NamedTuple):
+class ProgramSurvey(NamedTuple):
     """All programs of a client's kind."""
 
-    ours: list[Configuration]
+    ours: list[ProgramConfiguration]
     others: list[LeftAlone]
     service: Installation | None = None
     """The unit of a client whose configuration we do not know."""
 
 
-def take(request: Request) -> Survey:
+def take(request: DeliveryRequest) -> ProgramSurvey:
     """Find and read the programs. Raises Refusal."""
     installed = installations.find(request)
     if request.kind not in {PATRONI, VIP_MANAGER}:
-        return Survey([], [], next(iter(installed), None))
-    survey = Survey([], [])
+        return ProgramSurvey([], [], next(iter(installed), None))
+    survey = ProgramSurvey([], [])
     for installation in installed:
         try:
             found = configuration.read(installation)
@@ -51,13 +51,13 @@ def take(request: Request) -> Survey:
     return survey
 
 
-def named_file(request: Request, found: Configuration) -> Path | None:
+def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
     """Return the file that the client names, as the program knows it."""
     same = (path for path in found.texts if safe_files.is_same(path, request.config))
     return next(same, None) if request.config else None
 
 
-def _left_alone(request: Request, found: Configuration) -> LeftAlone | None:
+def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAlone | None:
     installation = found.installation
     if not identity.has_scope(request, found):
         problem = (

@@ -14,7 +14,7 @@ from etcd_component.guest.access import DISCOVERY
 from etcd_component.guest.configuration import ETCD3, VIP_KEYS
 from etcd_component.guest.placement import USUAL_NAMES, Placement
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.protocol.delivery import DIRECTORY, Request
+from etcd_component.shared.protocol.delivery import DIRECTORY, DeliveryRequest
 
 PATRONI_FILE, VIP_FILE = "patroni.yml", "vip-manager.yml"
 RIVALS = ("url", "proxy", *DISCOVERY)
@@ -22,7 +22,7 @@ RIVALS = ("url", "proxy", *DISCOVERY)
 _HEADER = "# Patroni uses keys "
 
 
-def rendered(request: Request, place: Placement) -> dict[str, str]:
+def rendered(request: DeliveryRequest, place: Placement) -> dict[str, str]:
     """Return the requested texts, with the names and paths that they have in this place."""
     names = dict(zip(USUAL_NAMES, place.names))
     return {
@@ -46,7 +46,9 @@ def is_patronis_own(text: str) -> bool:
     return bool(re.search(rf"\b({'|'.join(keys)})\W*:", text))
 
 
-def carried_over(request: Request, name: str, present: str, new: str, place: Placement) -> str:
+def carried_over(
+    request: DeliveryRequest, name: str, present: str, new: str, place: Placement
+) -> str:
     """Return the new text of a file in the set. Raises Refusal."""
     path = place.directory / name
     if present == new or not present.strip() or not name.endswith((".yml", ".yaml")):

@@ -8,20 +8,20 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import configuration, etcd_login, file_set, memory, reporting, safe_files
-from etcd_component.guest.access import Access, Paths
-from etcd_component.guest.accounts import Account
-from etcd_component.guest.changes import Changes, Edit, changed_meanwhile, kept_copy
-from etcd_component.guest.configuration import Configuration
+from etcd_component.guest.access import ConnectionSettings, TlsPaths
+from etcd_component.guest.accounts import UnixAccount
+from etcd_component.guest.changes import Changes, FileEdit, changed_meanwhile, kept_copy
+from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.protocol.delivery import Request
+from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 
 def apply(
-    request: Request,
+    request: DeliveryRequest,
     changes: Changes,
-    found: Configuration | None,
-    affected: Sequence[tuple[Configuration, Configuration]],
+    found: ProgramConfiguration | None,
+    affected: Sequence[tuple[ProgramConfiguration, ProgramConfiguration]],
 ) -> None:
     """Write the set, and then what refers to it. Raises Refusal, OSError.
 
@@ -63,7 +63,9 @@ def apply(
             memory.remember(process, loaded.paths, memory.change_times(now), due=False)
 
 
-def _test(request: Request, changes: Changes, found: Configuration | None, staged: Path) -> None:
+def _test(
+    request: DeliveryRequest, changes: Changes, found: ProgramConfiguration | None, staged: Path
+) -> None:
     """Refuse files that work less well than those in place."""
     place, result = changes.place, changes.result
     is_read = result is not None and (
@@ -83,7 +85,7 @@ def _test(request: Request, changes: Changes, found: Configuration | None, stage
             access = result.access._replace(urls=result.access.urls or access.urls)
     new = {os.path.realpath(path): str(staged / Path(path).name) for path in place.paths}
     access = access._replace(
-        paths=Paths(*(new.get(os.path.realpath(path), path) for path in access.paths))
+        paths=TlsPaths(*(new.get(os.path.realpath(path), path) for path in access.paths))
     )
     try:
         etcd_login.log_in(account, access, request.kind, keys)
@@ -100,7 +102,9 @@ def _test(request: Request, changes: Changes, found: Configuration | None, stage
     _check_members(account, access, former)
 
 
-def _check_members(account: Account, access: Access, former: Access) -> None:
+def _check_members(
+    account: UnixAccount, access: ConnectionSettings, former: ConnectionSettings
+) -> None:
     failures = etcd_login.handshakes(account, access)
     # With TLS 1.3, a refused certificate may show as a closed connection.
     refusals = (errors.HandshakeFailed, errors.ConnectionLost)
@@ -114,7 +118,7 @@ def _check_members(account: Account, access: Access, former: Access) -> None:
             )
 
 
-def _edit(edit: Edit) -> None:
+def _edit(edit: FileEdit) -> None:
     with safe_files.opened(edit.path) as file:
         real = file.readlink()
         with safe_files.opened(real.parent) as inside:

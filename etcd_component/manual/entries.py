@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.manual import index, log_lines, pages, topics, words
-from etcd_component.manual.pages import Page, Section
-from etcd_component.manual.topics import Place
+from etcd_component.manual.pages import Page, PageSection
+from etcd_component.manual.topics import ManualPlace
 
 _MARKUP: Final = re.compile(r"\A.*|<!--.*-->|<a id.*?/a>|```.*|\*\*|\|[-| :]+\|")
 _END_OF_PASSAGE: Final = re.compile(r"(?<=[.:])\s(?=[A-Z])|\n[\n|-]")
@@ -33,10 +33,10 @@ class Passage:
 
 
 @dataclass(frozen=True)
-class Entry:
+class ManualEntry:
     """A section without its subsections."""
 
-    place: Place
+    place: ManualPlace
     title: str
     topics: frozenset[str]
     """The topics of `etcd-cluster help` that lead to it."""
@@ -68,7 +68,7 @@ class Entry:
 class SearchIndex:
     """All that a search reads. The site has the same as JSON."""
 
-    entries: list[Entry]
+    entries: list[ManualEntry]
     messages: list[str]
 
     @functools.cached_property
@@ -85,7 +85,7 @@ class SearchIndex:
         return synonyms.union(*(entry.counts for entry in self.entries))
 
 
-def _body(section: Section) -> list[Passage]:
+def _body(section: PageSection) -> list[Passage]:
     text = _MARKUP.sub("", pages.without_links(section.text))
     passages = (each.strip("| \n") for each in _END_OF_PASSAGE.split(text))
     return [Passage.of(each) for each in passages if each]
@@ -108,12 +108,12 @@ def read() -> SearchIndex:
         asked = " ".join(text for text, answer in questions if answer == page.path)
         subject = frozenset(words.terms(f"{page.topic} {page.title} {asked}"))
         for section in page.sections:
-            place, link, title = Place(page), page.path, page.title
+            place, link, title = ManualPlace(page), page.path, page.title
             if section.level > 1:
-                place, link = Place(page, section.anchor), f"{link}#{section.anchor}"
+                place, link = ManualPlace(page, section.anchor), f"{link}#{section.anchor}"
                 title = f"{title}: {section.title}"
             names = [section.title, *(text for text, answer in questions if answer == link)]
             links = frozenset(words.terms(linked_as[link]))
             own, passages = frozenset(named[link]), [*map(Passage.of, names)]
-            found.append(Entry(place, title, own, passages, links, subject, _body(section)))
+            found.append(ManualEntry(place, title, own, passages, links, subject, _body(section)))
     return SearchIndex(found, log_lines.messages())

@@ -11,7 +11,7 @@ _ROW: Final = re.compile(r"^\| (.*) \| \[.*\]\((.*)\) \|$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
-class Part:
+class IndexPart:
     """A section of the index, and the pages that its table lists."""
 
     topic: str
@@ -29,11 +29,11 @@ def questions() -> list[tuple[str, str]]:
     return _rows(pages.by_path()[pages.INDEX].text)
 
 
-def parts() -> list[Part]:
+def parts() -> list[IndexPart]:
     """The parts, in the order of the index."""
     known, found = pages.by_path(), []
     for section in known[pages.INDEX].sections:
         paths = dict.fromkeys(link.partition("#")[0] for _, link in _rows(section.text))
         if listed := [known[path] for path in paths if path in known]:
-            found.append(Part(section.anchor, section.title, listed))
+            found.append(IndexPart(section.anchor, section.title, listed))
     return found

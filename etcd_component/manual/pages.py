@@ -35,7 +35,7 @@ _HEADING: Final = re.compile(r"^ *```(?s:.*?)^ *```$|^(#+) (.*)$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
-class Section:
+class PageSection:
     """A heading, and the Markdown from there to the next heading."""
 
     level: int
@@ -80,7 +80,7 @@ class Page:
         return (ROOT / self.path).read_text("utf-8")
 
     @functools.cached_property
-    def sections(self) -> list[Section]:
+    def sections(self) -> list[PageSection]:
         """Its sections, with the anchors that GitHub gives them."""
         headings = [found for found in _HEADING.finditer(self.text) if found[1]]
         ends = [*(found.start() for found in headings[1:]), None]
@@ -90,12 +90,14 @@ class Page:
             name = anchor_of(title)
             anchor = f"{name}-{seen[name]}" if seen[name] else name
             seen[name] += 1
-            sections.append(Section(len(found[1]), title, anchor, self.text[found.start() : end]))
+            sections.append(
+                PageSection(len(found[1]), title, anchor, self.text[found.start() : end])
+            )
         return sections
 
     def excerpt(self, anchor: str) -> str:
         """The Markdown of a section and its subsections; empty if there is no such section."""
-        taken: list[Section] = []
+        taken: list[PageSection] = []
         for section in self.sections:
             if taken and section.level <= taken[0].level:
                 break

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.manual import log_lines, pages, typos, words
-from etcd_component.manual.entries import Entry, Passage, SearchIndex
+from etcd_component.manual.entries import ManualEntry, Passage, SearchIndex
 from etcd_component.manual.pages import Page
-from etcd_component.manual.topics import Place
+from etcd_component.manual.topics import ManualPlace
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ WEIGHTS: Final = Weights()
 class Hit:
     """A section, and its sentence or row that fits best."""
 
-    place: Place
+    place: ManualPlace
     title: str
     passage: str
 
@@ -89,7 +89,7 @@ class _Question:
         """Whether the passage has the exact phrase."""
         return len(self.words) > 1 and f" {' '.join(self.words)} " in passage.phrase
 
-    def is_topic_of(self, entry: Entry) -> bool:
+    def is_topic_of(self, entry: ManualEntry) -> bool:
         """Whether `etcd-cluster help` has these words as a topic that leads to the section."""
         return "-".join(self.words) in entry.topics
 
@@ -115,14 +115,14 @@ def _rounded(score: float) -> float:
     return math.floor(score * WEIGHTS.precision + 0.5) / WEIGHTS.precision
 
 
-def importance(entry: Entry) -> float:
+def importance(entry: ManualEntry) -> float:
     """Return what a section counts for the kind of its page, from 0 to 1."""
     if entry.is_reference:
         return WEIGHTS.reference
     return WEIGHTS.alerts if entry.place.page.topic == "alerts" else 1
 
 
-def _rank(question: _Question, entry: Entry) -> tuple[bool, bool, float]:
+def _rank(question: _Question, entry: ManualEntry) -> tuple[bool, bool, float]:
     """Whether a section is the topic; whether it has the phrase or is named by all terms; score."""
     passages = [*entry.names, *entry.body]
     content = (
@@ -143,7 +143,7 @@ def _rank(question: _Question, entry: Entry) -> tuple[bool, bool, float]:
     return question.is_topic_of(entry), is_quoted or is_named, _rounded(score * importance(entry))
 
 
-def _hit(question: _Question, entry: Entry) -> Hit:
+def _hit(question: _Question, entry: ManualEntry) -> Hit:
     best = max(
         entry.body,
         key=lambda each: (question.is_quoted_in(each), _rounded(question.fit(each))),

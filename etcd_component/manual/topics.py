@@ -11,7 +11,7 @@ from etcd_component.manual.pages import Page
 
 
 @dataclass(frozen=True)
-class Place:
+class ManualPlace:
     """A page, or one of its sections."""
 
     page: Page
@@ -54,7 +54,7 @@ def by_link() -> defaultdict[str, list[str]]:
 def of_link(link: str) -> str:
     """The topic of a page, given as a path in the repository, with or without an anchor."""
     path, _, anchor = posixpath.normpath(link).partition("#")
-    return Place(Page(path), anchor).topic
+    return ManualPlace(Page(path), anchor).topic
 
 
 def _link(name: str) -> str | None:
@@ -70,12 +70,12 @@ def _link(name: str) -> str | None:
     return path if path in former_pages.moved() else _links().get(topic)
 
 
-def _place(name: str, anchor: str) -> Place | None:
+def _place(name: str, anchor: str) -> ManualPlace | None:
     if not (link := _link(name)):
         return None
     path, _, section = link.partition("#")
     path, _, anchor = former_pages.today(path, pages.anchor_of(anchor) or section).partition("#")
-    return Place(pages.by_path()[path], anchor)
+    return ManualPlace(pages.by_path()[path], anchor)
 
 
 def _trimmed(typed: str) -> str:
@@ -83,7 +83,7 @@ def _trimmed(typed: str) -> str:
     return typed.lstrip(" `([./").rstrip(" `)].,;:/")
 
 
-def find(typed: str) -> Place | None:
+def find(typed: str) -> ManualPlace | None:
     """The place for a topic, or for a path as messages of any release have it."""
     typed = _trimmed(typed)
     name, _, anchor = typed.partition("#")

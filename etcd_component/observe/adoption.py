@@ -14,12 +14,18 @@ from etcd_component.plan.adoption.wanted_member import passwords, wanted
 from etcd_component.plan.settings import etcd_bugs
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
-from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.adoption.found import (
+    OURS,
+    Found,
+    InspectionRequest,
+    Wanted,
+    oldest_version,
+)
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.status.discovery import uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 
-_MEMBER_IS_DOWN = Finding(
+_MEMBER_IS_DOWN = MachineFinding(
     NOTHING_RUNS.problem,
     by_hand(
         Action.OTHER,
@@ -49,7 +55,7 @@ def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
     # The update that began the adoption may have read root's password from a node.
     may_know = has_begun and settings.requires_login
     known = recorded_password(plan.previous, cluster) if may_know else ""
-    request = Request(
+    request = InspectionRequest(
         root_password=settings.root_password or known,
         passwords=passwords(cluster),
         cluster_id=int(settings.adopt or "0", 16),
@@ -67,7 +73,7 @@ def _first(
 ) -> Inspected:
     if not any(answer.running or answer.error for answer in answers.values()):
         fix = Remedy("{fix}; to create a new cluster, delete {etcd_adopt}", fix=NOTHING_RUNS.fix)
-        _refuse((each, [Finding(NOTHING_RUNS.problem, fix)]) for each in answers)
+        _refuse((each, [MachineFinding(NOTHING_RUNS.problem, fix)]) for each in answers)
     for broken in uninstalled.find([*answers.values()]):
         if broken.cluster == cluster.name:
             _refuse(
@@ -116,13 +122,13 @@ def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspe
     return Inspected(cluster, {each.name: found for each, found in waiting.items()})
 
 
-def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[Finding]:
+def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[MachineFinding]:
     return [*mismatches(found, wish), *patch_upgrade.problems(cluster.settings, found)]
 
 
-def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | Finding:
+def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | MachineFinding:
     if answer.error:
-        return Finding(
+        return MachineFinding(
             f"the machine cannot be inspected: {answer.error}",
             by_hand(Action.LOOK, "check its address and login; an adoption needs all members"),
         )
@@ -130,9 +136,9 @@ def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found |
     return _MEMBER_IS_DOWN if chosen is NOTHING_RUNS else chosen
 
 
-def _refuse(findings: Iterable[tuple[Instance, Iterable[Finding]]]) -> None:
+def _refuse(findings: Iterable[tuple[Instance, Iterable[MachineFinding]]]) -> None:
     """Raises InvalidInventory if there are findings: each once, with all its machines."""
-    addresses: dict[Finding, list[str]] = defaultdict(list)
+    addresses: dict[MachineFinding, list[str]] = defaultdict(list)
     for instance, own in findings:
         for finding in own:
             addresses[finding].append(instance.node.address)

@@ -14,11 +14,11 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import MOST_AT_ONCE, for_each
 from etcd_component.shared.operations.operations import CURES
-from etcd_component.shared.protocol.delivery import LOOK, Report, Request
+from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.status.collect.visit import visit
 
 _PREVIEW_SECONDS: Final = 10
-Seen = dict[str, dict[str, dict[str, Report]]]
+Seen = dict[str, dict[str, dict[str, DeliveryReport]]]
 """Reports by cluster, client and address."""
 
 
@@ -73,7 +73,7 @@ class _Look:
 
     def __init__(self, plans: Iterable[ClusterPlan], *, tries_login: bool) -> None:
         self.seen: Seen = {}
-        self._requests: dict[Node, list[Request]] = defaultdict(list)
+        self._requests: dict[Node, list[DeliveryRequest]] = defaultdict(list)
         for plan in plans:
             for client in plan.delivery.clients:
                 self._add(plan, client, tries_login=tries_login)
@@ -94,7 +94,7 @@ class _Look:
         )
         reports = self.seen.setdefault(plan.cluster.name, {})[client.name] = {}
         for server in client.delivery.servers:
-            reports[server.address] = Report(client.name, "timed out", has_answered=False)
+            reports[server.address] = DeliveryReport(client.name, "timed out", has_answered=False)
             self._requests[server].append(wanted)
 
     def visit(self, server: Node) -> None:

@@ -14,7 +14,7 @@ from etcd_component.plan.types import StackPlan
 
 
 def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
-    """Return the plan with the observations that the checks of `Stage.EDIT` read."""
+    """Return the plan with the observations that the checks of `CheckStage.EDIT` read."""
     seen = plan.observed
     if plan.run.can_check_restores:
         seen = replace(seen, snapshots=restore_file.observed(plan))

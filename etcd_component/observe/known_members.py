@@ -11,7 +11,7 @@ from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
@@ -39,7 +39,7 @@ def for_preview(
 
 
 def wait_now(
-    plan: ClusterPlan, before: Future[Reading], departures: Sequence[Departure]
+    plan: ClusterPlan, before: Future[ScopesReading], departures: Sequence[Departure]
 ) -> Wait | None:
     """Return the wait before departures that are due. `before` is from the update's start."""
     reading = before.result()

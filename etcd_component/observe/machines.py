@@ -13,7 +13,7 @@ from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.observe import moves
 from etcd_component.plan.machines import replaced_machines
-from etcd_component.plan.observations import CLOUD_INIT, NO_CLAIM, NO_DATA, Machine
+from etcd_component.plan.observations import CLOUD_INIT, NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.types import StackPlan
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.io.parallel import for_each
@@ -25,7 +25,7 @@ from etcd_component.ssh.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
 _PAUSE_SECONDS = 2.0
 
 
-def to_ask(plan: StackPlan) -> list[Machine]:
+def to_ask(plan: StackPlan) -> list[HostingMachine]:
     """The machines that may boot, have moved, are trusted on first use, or come from Pulumi."""
     configuration, previous = plan.configuration, plan.previous
     instances = {
@@ -42,15 +42,18 @@ def to_ask(plan: StackPlan) -> list[Machine]:
             is_replaced = instance is not None and replaced_machines.is_replaced(
                 previous.cluster(instance.cluster), instance
             )
-            found.append(Machine(name, node, instance, is_new, is_replaced, is_moving))
+            found.append(HostingMachine(name, node, instance, is_new, is_replaced, is_moving))
     return found
 
 
 def ask(
-    asked: Sequence[Machine], directory: Path, say: Callable[[str], None], stop: threading.Event
-) -> dict[Machine, Answer]:
+    asked: Sequence[HostingMachine],
+    directory: Path,
+    say: Callable[[str], None],
+    stop: threading.Event,
+) -> dict[HostingMachine, Answer]:
     """Ask all machines, and those that boot again until their time is over or `stop` is set."""
-    began, answers = time.monotonic(), dict[Machine, Answer]()
+    began, answers = time.monotonic(), dict[HostingMachine, Answer]()
     while True:
         answers |= zip(asked, for_each(partial(_ask, directory), asked), strict=True)
         waited = time.monotonic() - began
@@ -64,7 +67,7 @@ def ask(
         stop.wait(PAUSE_AFTER_DENIAL if is_denied else _PAUSE_SECONDS)
 
 
-def _ask(directory: Path, machine: Machine) -> Answer:
+def _ask(directory: Path, machine: HostingMachine) -> Answer:
     # cloud-init may still install Python, or mount the data disk.
     tests = {CLOUD_INIT: RUNS_CLOUD_INIT}
     if instance := machine.instance:

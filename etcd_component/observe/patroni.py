@@ -10,7 +10,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import V3, Reading
+from etcd_component.shared.patroni.scope import V3, ScopesReading
 from etcd_component.status.discovery import patroni_scopes
 
 
@@ -39,9 +39,9 @@ def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniVi
     (machine,) = patroni_scopes.read([instance.node], query)
     for store in machine.contents.stores:
         if store.pid == found.pid and not store.error and found.access.is_listed:
-            reading = Reading(tuple(each for each in store.scopes if each.api == V3))
+            reading = ScopesReading(tuple(each for each in store.scopes if each.api == V3))
             return PatroniView(reading, found.access.users, found.access.roles)
-    return PatroniView(Reading(error=machine.error or "its member did not list the keys"))
+    return PatroniView(ScopesReading(error=machine.error or "its member did not list the keys"))
 
 
 def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from etcd_component.observe import logins, machines
-from etcd_component.plan.observations import Machine
+from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
@@ -16,7 +16,7 @@ def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
     """Log in to the machines of these instances, or of the monitor, and return the failures.
 
     A machine that does not answer is left out: it may be back when Pulumi connects. So is one that
-    may still boot, of which `Stage.MACHINES` has warned.
+    may still boot, of which `CheckStage.MACHINES` has warned.
     """
     nodes = plan.configuration.nodes
     tried = [name for name in names if not nodes[name].login.lacks_host_key]
@@ -29,7 +29,7 @@ def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
     }
 
 
-def _may_boot(machine: Machine, failed: Failure) -> bool:
+def _may_boot(machine: HostingMachine, failed: Failure) -> bool:
     """Whether the failure may end by itself, because cloud-init sets up keys and sudo."""
     login = machine.node.login
     if not (machine.is_replaced or (machine.is_new and login.boot_seconds)):

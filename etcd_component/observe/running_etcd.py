@@ -5,7 +5,7 @@ import socket
 from etcd_component.model import Instance
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
-from etcd_component.shared.adoption.found import Found, Request
+from etcd_component.shared.adoption.found import Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.status.discovery.inspection import inspect
 
@@ -18,7 +18,7 @@ def observed(plan: ClusterPlan) -> list[str]:
         return []
     present = plan.cluster.present
     asked = [each for each, may in zip(present, for_each(_may_run, present), strict=True) if may]
-    answers = inspect([each.node for each in asked], Request(), _INSPECT_SECONDS)
+    answers = inspect([each.node for each in asked], InspectionRequest(), _INSPECT_SECONDS)
     return [
         instance.name
         for instance, answer in zip(asked, answers, strict=True)

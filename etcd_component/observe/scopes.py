@@ -7,18 +7,20 @@ from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import desired, scopes
 
 
-def before_update(stack: StackPlan, plan: ClusterPlan) -> Reading:
+def before_update(stack: StackPlan, plan: ClusterPlan) -> ScopesReading:
     """Return the scopes that the checks have seen, also in an adoption, or else read them now."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     return seen.reading if seen else read(plan.previous, plan.cluster)
 
 
-def read(record: ClusterRecord, declared: Cluster | None = None, *, leases: bool = True) -> Reading:
+def read(
+    record: ClusterRecord, declared: Cluster | None = None, *, leases: bool = True
+) -> ScopesReading:
     """Read the scopes of a recorded cluster. A failure becomes the reading's `error`.
 
     The SSH logins of `declared` replace those in the state.
@@ -38,9 +40,9 @@ def view(
     try:
         cluster = desired.formed(record)
     except ReportedError as error:
-        return PatroniView(Reading(error=str(error)))
+        return PatroniView(ScopesReading(error=str(error)))
     if cluster is None:
-        return PatroniView(Reading(error="the state has no credentials for it"))
+        return PatroniView(ScopesReading(error="the state has no credentials for it"))
     logins = {each.name: each.node.login for each in declared.present} if declared else {}
     with scopes.ScopeReader(cluster, logins) as reader:
         seen = PatroniView(reader.read(scopes.hints(cluster), leases=leases))
@@ -51,5 +53,5 @@ def view(
         try:
             access = reader.users_and_roles()
         except ApiError as error:
-            return PatroniView(Reading(error=f"its users cannot be listed ({error})"))
+            return PatroniView(ScopesReading(error=f"its users cannot be listed ({error})"))
         return replace(seen, users=access.users, roles=access.roles)

@@ -40,7 +40,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 Check = Callable[[StackPlan], Iterable[Problem]]
 
 
-class Stage(Enum):
+class CheckStage(Enum):
     """A review runs the stages in this order, and ends at the first that has a refusal."""
 
     REPLACEMENT = auto()
@@ -73,7 +73,12 @@ class Stage(Enum):
     """A preview has tried the logins of the steps that will run."""
 
 
-PREFLIGHT: Final = (Stage.REPLACEMENT, Stage.PRECONDITION, Stage.EDIT, Stage.PREDICTION)
+PREFLIGHT: Final = (
+    CheckStage.REPLACEMENT,
+    CheckStage.PRECONDITION,
+    CheckStage.EDIT,
+    CheckStage.PREDICTION,
+)
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 
 
@@ -81,16 +86,16 @@ def _each_cluster(check: Callable[[ClusterPlan], Iterable[Problem]]) -> Check:
     return lambda stack: (problem for plan in stack.clusters for problem in check(plan))
 
 
-CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
-    Stage.REPLACEMENT: [replace_option.unsafe],
-    Stage.PRECONDITION: [
+CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
+    CheckStage.REPLACEMENT: [replace_option.unsafe],
+    CheckStage.PRECONDITION: [
         _each_cluster(adoption_refusals.ruled_out),
         erased_members.lost_credentials,
         _each_cluster(cert_logins.ordinary_ca),
         cert_logins.shared_ca,
         _each_cluster(conflicts.must_wait_for_adoption),
     ],
-    Stage.EDIT: [
+    CheckStage.EDIT: [
         wrong_clock.valid_on_nodes,
         _each_cluster(conflicts.must_wait),
         _each_cluster(conflicts.must_wait_for_valid_ca),
@@ -113,22 +118,22 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         demotions.by_deletion,
         early_edits.refusals,
     ],
-    Stage.MACHINES: [readiness.unusable],
-    Stage.ABSENT: [unreachable.no_voter_to_spare],
-    Stage.UNDO_DESTROY: [deletions.no_login_to_leave],
-    Stage.CONNECTIONS: [connections.silent_ports, connections.failing_uploads],
-    Stage.OBSERVED: [
+    CheckStage.MACHINES: [readiness.unusable],
+    CheckStage.ABSENT: [unreachable.no_voter_to_spare],
+    CheckStage.UNDO_DESTROY: [deletions.no_login_to_leave],
+    CheckStage.CONNECTIONS: [connections.silent_ports, connections.failing_uploads],
+    CheckStage.OBSERVED: [
         restore_refusals.done_on_other_nodes,
         running_etcd.in_the_way,
         saved_plan.changed_values,
         # The keys of a cluster that is adopted can be read only after its inspection.
         demotions.certain,
     ],
-    Stage.PREDICTION: [
+    CheckStage.PREDICTION: [
         _each_cluster(versions.unsupported_change),
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
-    Stage.ADVICE: [
+    CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),
         _each_cluster(cert_logins.only_prepared),
@@ -144,18 +149,18 @@ CHECKS: Final[Mapping[Stage, Sequence[Check]]] = {
         known_members.announced,
         former_files.about_to_fail,
     ],
-    Stage.UNDECLARED: [removals.unsafe],
-    Stage.DROPPED: [demotions.by_deletion],
-    Stage.DELETIONS: [
+    CheckStage.UNDECLARED: [removals.unsafe],
+    CheckStage.DROPPED: [demotions.by_deletion],
+    CheckStage.DELETIONS: [
         retain_option.still_in_effect,
         deletions.outdated_logins,
         deletions.last_sound_data,
     ],
-    Stage.LOGINS: [ssh_logins.refused],
+    CheckStage.LOGINS: [ssh_logins.refused],
 }
 
 
-def checked(plan: StackPlan, *stages: Stage) -> StackPlan:
+def checked(plan: StackPlan, *stages: CheckStage) -> StackPlan:
     """Run the stages until one refuses, and return the plan with its refusals and warnings."""
     found: list[Problem] = []
     for stage in stages:

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.plan import operations
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import ClusterPlan, Request
+from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
@@ -40,7 +40,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _refused(
-    plan: ClusterPlan, situation: Situation, asked: Iterable[Request]
+    plan: ClusterPlan, situation: Situation, asked: Iterable[OperationRequest]
 ) -> Iterator[Problem]:
     update = [each.operation for each in plan.operations]
     for request in asked:

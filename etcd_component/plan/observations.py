@@ -4,11 +4,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.model import Instance, Login, Node
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.patroni.scope import Reading, Scope
-from etcd_component.shared.protocol.delivery import Report
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
+from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.failures import Failure
 from etcd_component.ssh.probe import Answer
@@ -20,7 +20,7 @@ CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-her
 
 
 @dataclass(frozen=True, slots=True)
-class Machine:
+class HostingMachine:
     """This machine hosts an instance, or else the monitor."""
 
     name: str
@@ -94,10 +94,10 @@ class OutdatedLogin:
 class PatroniView:
     """A cluster has these scopes. Its users and roles are read only if logins may change."""
 
-    reading: Reading
+    reading: ScopesReading
     users: Mapping[str, Collection[str]] = field(default_factory=dict)
     """Each user has these roles."""
-    roles: Mapping[str, Collection[Permission]] = field(default_factory=dict)
+    roles: Mapping[str, Collection[RangePermission]] = field(default_factory=dict)
     alarms: Collection[str] = ()
     """Alarms of these kinds are raised. They are read only if there is a scope."""
 
@@ -130,13 +130,13 @@ class Observations:
     """The key is the cluster that restores the file."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
     """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
-    servers: Mapping[str, Mapping[str, Mapping[str, Report]]] = field(default_factory=dict)
+    servers: Mapping[str, Mapping[str, Mapping[str, DeliveryReport]]] = field(default_factory=dict)
     """What the clients with `hosts` have on their servers, by cluster, client and address."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
     clocks: Mapping[str, int] = field(default_factory=dict)
     """The nodes of these instances, whose CA seems out of date, have told their time."""
-    machines: Mapping[Machine, Answer] = field(default_factory=dict)
+    machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """A cluster that gets a higher quota without some of its machines lists these members."""
     silent_ports: Sequence[SilentPort] = ()

@@ -7,23 +7,25 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.words import join_words
 from etcd_component.plan.members import moves
 from etcd_component.plan.pki import ca_rotation
-from etcd_component.plan.types import ClusterPlan, MemberAction, Request, names_of
+from etcd_component.plan.types import ClusterPlan, MemberAction, OperationRequest, names_of
 from etcd_component.shared.members import version
 from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
 
 
-def asked(plan: ClusterPlan) -> list[Request]:
+def asked(plan: ClusterPlan) -> list[OperationRequest]:
     """Return the operations by which the declared cluster differs from the recorded one."""
     previous, cluster = plan.previous, plan.cluster
     requests = []
     if plan.restore:
-        requests.append(Request(Operation.RESTORE, Text("{etcd_restore} cannot replace the data")))
+        requests.append(
+            OperationRequest(Operation.RESTORE, Text("{etcd_restore} cannot replace the data"))
+        )
     if previous.adoption.has_begun and previous.adoption.is_pending:
         return [*requests, *_during_adoption(plan), *_of_access(plan)]
     if cluster.settings.adopt and not previous.adoption.is_finished:
-        return [*requests, Request(Operation.ADOPTION, "the cluster cannot be adopted")]
+        return [*requests, OperationRequest(Operation.ADOPTION, "the cluster cannot be adopted")]
     if not previous.members:
-        return [*requests, Request(Operation.CREATE, "the cluster cannot be created")]
+        return [*requests, OperationRequest(Operation.CREATE, "the cluster cannot be created")]
     return [
         *requests,
         *_of_members(plan),
@@ -47,7 +49,7 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
     return not (previous.under_way or operations)
 
 
-def reverted(plan: ClusterPlan) -> Iterator[Request]:
+def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the unfinished operations whose edit is undone, if others have to wait for them."""
     previous, settings = plan.previous, plan.cluster.settings
     adopted = previous.adoption.found
@@ -56,25 +58,25 @@ def reverted(plan: ClusterPlan) -> Iterator[Request]:
         is_bound = not settings.adopt or previous.adoption.has_begun
         if is_bound and settings.adopt != adopted.cluster_id:
             denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
-            yield Request(Operation.ADOPTION, denial)
+            yield OperationRequest(Operation.ADOPTION, denial)
     if number := plan.abandoned_restore:
         denial = Text("{etcd_restore} must stay, with number: {number},", number=number)
-        yield Request(Operation.RESTORE, denial)
+        yield OperationRequest(Operation.RESTORE, denial)
     if settings.root_password_generation < previous.access.root_generation:
         denial = Text(
             "{etcd_root_password_generation} must stay {n}", n=previous.access.root_generation
         )
-        yield Request(Operation.PASSWORD_ROTATION, denial)
+        yield OperationRequest(Operation.PASSWORD_ROTATION, denial)
     is_tried = (each.name in previous.instances for each in plan.joining)
     if Operation.GROW in previous.under_way and not any(is_tried):
-        yield Request(Operation.GROW, "the new member cannot be taken back")
+        yield OperationRequest(Operation.GROW, "the new member cannot be taken back")
     running = {minor_of(each) for each in _running(plan)}
     for change in previous.under_way & {Operation.UPGRADE, Operation.DOWNGRADE}:
         if running == {settings.minor}:
-            yield Request(change, Text("{etcd_version} cannot go back"))
+            yield OperationRequest(change, Text("{etcd_version} cannot go back"))
 
 
-def further(plan: ClusterPlan) -> Iterator[Request]:
+def further(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the join of instances that no update has declared yet, beside one that is under way."""
     new = [each.name for each in plan.joining if each.name not in plan.previous.instances]
     if Operation.GROW in plan.previous.under_way:
@@ -86,12 +88,12 @@ def has_reached_version(plan: ClusterPlan) -> bool:
     return plan.cluster.settings.minor in map(minor_of, _running(plan))
 
 
-def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Request]:
+def _named(operation: Operation, names: list[str], denial: str) -> Iterator[OperationRequest]:
     if names:
-        yield Request(operation, f"{join_words(names)} {denial}")
+        yield OperationRequest(operation, f"{join_words(names)} {denial}")
 
 
-def _during_adoption(plan: ClusterPlan) -> Iterator[Request]:
+def _during_adoption(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the operations during an adoption.
 
     The members come from the adoption's record, because not all have joined in the state.
@@ -106,7 +108,7 @@ def _during_adoption(plan: ClusterPlan) -> Iterator[Request]:
         if each.is_claimed and each.address != declared.get(each.name, each.address)
     ]
     lost = names_of(plan.lost)
-    yield Request(Operation.ADOPTION, "the cluster cannot be adopted")
+    yield OperationRequest(Operation.ADOPTION, "the cluster cannot be adopted")
     yield from _named(Operation.GROW, sorted(declared.keys() - adopted.members), "cannot join")
     yield from _named(Operation.SHRINK, sorted(adopted.members - declared.keys()), "cannot leave")
     yield from _named(Operation.MOVE, moved, "cannot get a new address")
@@ -115,7 +117,7 @@ def _during_adoption(plan: ClusterPlan) -> Iterator[Request]:
         yield from _change(adopted.version, cluster.settings.version)
 
 
-def _of_members(plan: ClusterPlan) -> Iterator[Request]:
+def _of_members(plan: ClusterPlan) -> Iterator[OperationRequest]:
     moving = names_of(each for each in plan.staying if each.begins_move)
     repaired = names_of(each for each in plan.staying if each.repairs)
     lost = names_of(plan.members_to(MemberAction.REMOVE_LOST))
@@ -133,7 +135,7 @@ def _running(plan: ClusterPlan) -> list[str]:
     return [rollout.version for rollout in rollouts if rollout and rollout.version]
 
 
-def _of_version(plan: ClusterPlan) -> Iterator[Request]:
+def _of_version(plan: ClusterPlan) -> Iterator[OperationRequest]:
     wanted = plan.cluster.settings.version
     behind = [each for each in _running(plan) if version.is_change(each, wanted)]
     if behind:
@@ -144,36 +146,40 @@ def _of_version(plan: ClusterPlan) -> Iterator[Request]:
         yield from _change(release.version, wanted)
 
 
-def _change(running: str, wanted: str) -> Iterator[Request]:
+def _change(running: str, wanted: str) -> Iterator[OperationRequest]:
     denial = Text("{etcd_version} cannot change from {running}", running=running)
     if version.is_change(running, wanted):
-        yield Request(minor_change(running, wanted), denial)
+        yield OperationRequest(minor_change(running, wanted), denial)
     elif running != wanted:
-        yield Request(Operation.PATCH_RELEASE, denial)
+        yield OperationRequest(Operation.PATCH_RELEASE, denial)
 
 
-def _of_settings(plan: ClusterPlan) -> Iterator[Request]:
+def _of_settings(plan: ClusterPlan) -> Iterator[OperationRequest]:
     previous, cluster = plan.previous, plan.cluster
     yield from _named(Operation.RESTART, names_of(plan.restarting), "cannot restart")
     if any(each.raises_quota for each in plan.present):
-        yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
+        yield OperationRequest(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
     # An edit that skips steps has a refusal of its own, which names them all.
     if plan.pki.rotation.takes_step and not ca_rotation.skips_steps(plan):
-        yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
+        yield OperationRequest(Operation.CA_ROTATION, "the CA cannot be rotated")
     if plan.access.cert_logins.turns_on:
-        yield Request(Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on"))
+        yield OperationRequest(
+            Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on")
+        )
     if moves.changes_peer_port(previous, cluster):
-        yield Request(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
+        yield OperationRequest(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
 
 
-def _of_access(plan: ClusterPlan) -> Iterator[Request]:
+def _of_access(plan: ClusterPlan) -> Iterator[OperationRequest]:
     if plan.access.cert_logins.turns_off:
-        yield Request(Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off"))
+        yield OperationRequest(
+            Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off")
+        )
     unfit = plan.access.cert_logins.unfit_cas
     if unfit and not ca_rotation.skips_steps(plan):
-        yield Request(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
+        yield OperationRequest(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
     if plan.previous.members:
         if plan.access.root.changes:
-            yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")
+            yield OperationRequest(Operation.PASSWORD_ROTATION, "root's password cannot change")
         removed = [*map(str, plan.access.dropped)]
         yield from _named(Operation.REMOVE_ACCESS, removed, "cannot be removed")

@@ -6,7 +6,7 @@ from typing import Self
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.advice.text import join
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class Problem:
     """The message has this between the text and the remedy."""
 
     @classmethod
-    def at(cls, place: str, finding: Finding) -> Self:
+    def at(cls, place: str, finding: MachineFinding) -> Self:
         """Refuse with the finding of a rule that the program shares with the agent."""
         return cls(place, finding.problem, finding.fix)
 

@@ -249,7 +249,7 @@ class Mode(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class OperationRequest:
     """An update begins, continues or reverts an operation of the table."""
 
     operation: Operation
@@ -293,7 +293,7 @@ class ClusterPlan:
     timers: TimersPlan
     backup_first: BackupFirstPlan
     delivery: DeliveryPlan
-    operations: tuple[Request, ...] = ()
+    operations: tuple[OperationRequest, ...] = ()
     """The table is asked about these. They follow from the fields above, like those below."""
     client_needs: tuple[ClientNeed, ...] = ()
     trust_change: TrustChange = field(default_factory=TrustChange)

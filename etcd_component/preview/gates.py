@@ -160,7 +160,7 @@ def _version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
     if not changing:
         return ""
     survey = decide.Survey(_members(rows), alarms=report.raised)
-    change = decide.Change(changing[0].name, changing[0].observed.version, wanted, survey)
+    change = decide.VersionChange(changing[0].name, changing[0].observed.version, wanted, survey)
     reason = (
         in_sentences(decide.skip_objection(change.begin, change.desired))
         or decide.survey_fault(survey, wanted)

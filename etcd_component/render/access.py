@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from etcd_component.etcd_api.auth import key_range
 from etcd_component.model import Permission, Role, User
 from etcd_component.shared.access import permissions
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 
 
 def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]:
@@ -25,14 +25,14 @@ def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]
 
 def logins(
     roles: Iterable[Role], users: Iterable[User], passwords: Mapping[str, str]
-) -> list[Login]:
+) -> list[EtcdLogin]:
     """The users that have a password, for `restore-prepare`."""
     granted = {
         role.name: [each.as_json() for each in permissions.desired(map(_range, role.permissions))]
         for role in roles
     }
     return [
-        Login(
+        EtcdLogin(
             user.name,
             {"password": passwords[user.name]},
             {role: granted.get(role, []) for role in user.roles},
@@ -42,9 +42,11 @@ def logins(
     ]
 
 
-def _range(permission: Permission) -> permissions.Permission:
+def _range(permission: Permission) -> permissions.RangePermission:
     access, scope, *keys = permission_words(permission)
-    return permissions.Permission.of(access, *key_range(scope, *(key.encode() for key in keys)))
+    return permissions.RangePermission.of(
+        access, *key_range(scope, *(key.encode() for key in keys))
+    )
 
 
 def permission_words(permission: Permission) -> Sequence[str]:

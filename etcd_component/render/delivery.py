@@ -2,7 +2,7 @@
 
 from etcd_component.model import Delivery
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
-from etcd_component.shared.protocol.delivery import DIRECTORY, Mode, Request
+from etcd_component.shared.protocol.delivery import DIRECTORY, DeliveryRequest, Mode
 
 
 def request(
@@ -13,10 +13,10 @@ def request(
     name: str = "",
     former_names: tuple[str, ...] = (),
     tries_login: bool = True,
-) -> Request:
+) -> DeliveryRequest:
     """Return the request. `name` is the client's, if the bundle has an interim user."""
     pems = {KEY: bundle.key, CERTIFICATE: bundle.cert, CA: bundle.ca}
-    return Request(
+    return DeliveryRequest(
         mode=mode,
         cluster=bundle.cluster,
         client=name or bundle.name,

@@ -58,7 +58,7 @@ class Components(Provider):
             schema["version"] = from_git[1]
         super().__init__(schema["version"], json.dumps(schema))
         self._connection: Any = None
-        self._run = run.Run()
+        self._run = run.EngineRun()
         self._clusters = _Clusters()
         pulumi.runtime.register_resource_module(schema["name"], "index", self._clusters)
 

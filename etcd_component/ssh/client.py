@@ -236,7 +236,7 @@ def run_command(
 
 
 @dataclass(frozen=True, slots=True)
-class Session:
+class SshSession:
     """How a command on a node has ended."""
 
     status: int
@@ -253,7 +253,7 @@ def session(
     seconds: float,
     *,
     verbose: bool = False,
-) -> Session:
+) -> SshSession:
     """Run a command on a node.
 
     `stdin` is its input, or a file that has it. Raises InspectionError if it takes longer than
@@ -273,13 +273,13 @@ def session(
             raise InspectionError(failure(late + _STALLED) if has_answered else late) from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
     if refusal := _OTHER_USER.search(output):
-        return Session(UNREACHABLE, "", f"{log}{refusal[0]}\n")
+        return SshSession(UNREACHABLE, "", f"{log}{refusal[0]}\n")
     greeting, has_started, own = output.partition(f"{_STARTED}\n")
     if not has_started:
-        return Session(process.returncode, output, log)
+        return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
         log += f"\n{_WENT_AWAY}\n"
-    return Session(process.returncode, own, log, greeting)
+    return SshSession(process.returncode, own, log, greeting)
 
 
 def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from etcd_component.model import Login, resource_names, resource_types
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state.last_update import LastUpdate, RecordedCommand
 
 SCRIPTS: Final = ("create", "update", "delete")
 
@@ -70,7 +70,7 @@ def read(state: LastUpdate) -> FormerInputs:
     )
 
 
-def _command(command: Command) -> CommandInputs:
+def _command(command: RecordedCommand) -> CommandInputs:
     create, update, delete = map(command.text, SCRIPTS)
     logging = command.inputs.get("logging")
     return CommandInputs(
@@ -78,7 +78,7 @@ def _command(command: Command) -> CommandInputs:
     )
 
 
-def _upload(copy: Command) -> UploadInputs:
+def _upload(copy: RecordedCommand) -> UploadInputs:
     source, triggers = copy.inputs.get("source"), copy.inputs.get("triggers") or ()
     sha256 = source.get("hash", "") if isinstance(source, Mapping) else ""
     return UploadInputs(copy.text("remotePath"), sha256, triggers, copy.login)

@@ -29,7 +29,7 @@ from etcd_component.state.values import (
 
 
 @dataclass(frozen=True)
-class Command:
+class RecordedCommand:
     """A remote Command, or a copied file (CopyToRemote), in the state.
 
     `inputs` are without secrets: the connection always is one, standard input often. Standard
@@ -102,11 +102,11 @@ class Resource:
 class LastUpdate:
     """The state after the last update; of a new stack, it is empty."""
 
-    commands: Mapping[str, Command] = field(default_factory=dict)
+    commands: Mapping[str, RecordedCommand] = field(default_factory=dict)
     """Remote Commands by logical name."""
     outputs: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
     """The outputs of all other resources, without secrets, by type and logical name."""
-    copies: Mapping[str, Command] = field(default_factory=dict)
+    copies: Mapping[str, RecordedCommand] = field(default_factory=dict)
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
     exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
@@ -114,7 +114,7 @@ class LastUpdate:
     order: tuple[str, ...] = ()
     """The URNs as the engine has written them; empty for a program that gets no export."""
 
-    def step(self, instance: str, step: Step) -> Command | None:
+    def step(self, instance: str, step: Step) -> RecordedCommand | None:
         """The Command for a step of an instance; None if there is none."""
         return self.commands.get(resource_names.of_step(instance, step))
 
@@ -185,7 +185,7 @@ class LastUpdate:
         options = self.output(kind, component, "options") or {}
         return self._is_retained(kind, component) and name not in options.get("retainOnDelete", ())
 
-    def retains(self, kind: str, component: str, command: Command | None) -> bool:
+    def retains(self, kind: str, component: str, command: RecordedCommand | None) -> bool:
         """Whether Pulumi would skip the deletion of a Command of that cluster or monitor."""
         # Without an export, only the component's own option is known.
         is_inherited = not self.order and self._is_retained(kind, component)
@@ -248,7 +248,7 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     by_name = {(each["type"], resource_names.of_urn(each["urn"])): each for each in resources}
     known = known_machines(resources)
 
-    def commands(kind: str) -> dict[str, Command]:
+    def commands(kind: str) -> dict[str, RecordedCommand]:
         return {
             name: _command(name, by_name[kind, name], known)
             for each, name in by_name
@@ -272,10 +272,12 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     )
 
 
-def _command(name: str, resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Command:
+def _command(
+    name: str, resource: Mapping[str, Any], known: tuple[KnownMachine, ...]
+) -> RecordedCommand:
     stdout = _without_secrets(resource.get("outputs") or {}).get("stdout")
     inputs = resource.get("inputs") or {}
-    return Command(
+    return RecordedCommand(
         name,
         _without_secrets(inputs),
         stdout if isinstance(stdout, str) else "",

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.findings.clients.copies import copy_findings
 from etcd_component.status.findings.clients.handovers import handover_findings
 from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
@@ -10,7 +10,7 @@ from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import ClientsReport, Observation, Report
 
 
-def with_clients(report: Report, seen: Observation, reading: Reading, stack: str) -> Report:
+def with_clients(report: Report, seen: Observation, reading: ScopesReading, stack: str) -> Report:
     """Add the clients to a report, if there is anything to say about them."""
     view, rows = ClientsView(seen, reading, report.has_quorum, stack), []
     findings = [*copy_findings(seen.cluster, stack, seen.agreed_time)]

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY
 from etcd_component.shared.diagnosis.finding_type import Trait
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.findings.postgres import etcd_faults, leaders, missing_keys
 from etcd_component.status.findings.postgres.compatibility import release_findings, time_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
@@ -17,7 +17,9 @@ from etcd_component.status.findings.restores import TWO_CLUSTERS
 from etcd_component.status.results import Finding, Observation, PostgresReport, Report, ScopeRow
 
 
-def with_postgres(etcd: Report, observation: Observation, reading: Reading, stack: str) -> Report:
+def with_postgres(
+    etcd: Report, observation: Observation, reading: ScopesReading, stack: str
+) -> Report:
     """Add PostgreSQL to the report on etcd, unless nothing suggests that Patroni uses it."""
     # An undeclared scope may be among unreadable keys, so "healthy" must not be the last word.
     may_hide_scopes = reading.doubt and not etcd.exit

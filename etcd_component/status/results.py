@@ -15,7 +15,7 @@ from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.shared.values import times
@@ -357,7 +357,7 @@ class ScopeRow:
 class PostgresReport:
     """This report describes the scopes in a cluster, the most urgent rows and findings first."""
 
-    reading: Reading
+    reading: ScopesReading
     rows: tuple[ScopeRow, ...]
     findings: tuple[Finding, ...]
 
@@ -383,17 +383,17 @@ class ServerRow:
 
     client: str
     address: str
-    report: delivery.Report
+    report: delivery.DeliveryReport
     is_healthy: bool = False
     """Whether all findings on it are notes."""
 
     @property
-    def programs(self) -> list[delivery.Program]:
+    def programs(self) -> list[delivery.ClientProgram]:
         """Those that use this cluster with the client's keys."""
         return own_programs([self.report])
 
     @property
-    def settings(self) -> list[delivery.Settings]:
+    def settings(self) -> list[delivery.FoundSettings]:
         """What those programs read; without any, what the delivered files say."""
         return [each.settings for each in self.programs] or [self.report.settings]
 

@@ -17,7 +17,7 @@ from etcd_component.etcd_api import connection
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
@@ -130,10 +130,10 @@ def _through_peers(
     }
 
 
-def _scopes(seen: Observation, *, has_quorum: bool) -> Reading:
+def _scopes(seen: Observation, *, has_quorum: bool) -> ScopesReading:
     """Return the scopes that a member has reported, or without a quorum those on the disks."""
     readings = sorted(seen.status.readings.values(), key=lambda each: (each.error, each.is_stale))
-    reading = readings[0] if readings else Reading(error=seen.status.error)
+    reading = readings[0] if readings else ScopesReading(error=seen.status.error)
     if reading.error and not has_quorum:
         return stored_scopes.read(seen.cluster, seen.inspected) or reading
     return scopes.without_kubernetes(reading, seen.cluster)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from etcd_component.shared.backups.backup import Keep
-from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.backups.stores import Store
 from etcd_component.shared.backups.storing import Target
@@ -37,6 +37,6 @@ def back_up(store: Store, work: Path, revisions: Iterable[int], size: int = 7) -
             stored_size=size,
             members=("etcd-1",),
         )
-        target.add(Backup(name), snapshot, manifest, work)
+        target.add(StoredBackup(name), snapshot, manifest, work)
         target.prune(Keep(last=1, hourly=0, daily=0, weekly=0))
     return [backup.name.revision for backup in target.listing().backups]

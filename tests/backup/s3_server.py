@@ -12,7 +12,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import s3
-from etcd_component.shared.backups.stores.s3.client import Request
+from etcd_component.shared.backups.stores.s3.client import S3Request
 from tests.ports import free_port, wait_for
 
 ACCESS_KEY, SECRET_KEY, REGION = "backup", "not-to-be-shown", "eu-central-1"
@@ -78,7 +78,7 @@ class S3Server:
     def create_bucket(self, name: str, *, has_lock: bool = False) -> None:
         headers = {"x-amz-bucket-object-lock-enabled": "true"} if has_lock else {}
         bucket = s3.open_store(**self.target(name)).bucket
-        bucket.request(Request("PUT", "s3:CreateBucket", headers=headers))
+        bucket.request(S3Request("PUT", "s3:CreateBucket", headers=headers))
 
     def _certificate(self, authority: Authority) -> list[str | Path]:
         names = [x509.IPAddress(ip_address(self.address))]

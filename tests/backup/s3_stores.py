@@ -12,8 +12,8 @@ import pytest
 
 from etcd_component.shared.backups.stores import s3
 from etcd_component.shared.backups.stores.s3 import S3Store
-from etcd_component.shared.backups.stores.s3.client import Bucket, Patience, Request
-from etcd_component.shared.backups.stores.s3.errors import Answer
+from etcd_component.shared.backups.stores.s3.client import Bucket, Patience, S3Request
+from etcd_component.shared.backups.stores.s3.errors import S3Answer
 from tests.backup.s3_server import S3Server
 
 MIB = 1 << 20
@@ -44,14 +44,14 @@ def opened(server: S3Server, bucket: str, **settings: Any) -> S3Store:
 class InterceptedBucket(Bucket):
     """Calls the function `before` ahead of each request."""
 
-    before: Callable[[Request], None]
+    before: Callable[[S3Request], None]
 
-    def request(self, request: Request, *more: Any, **options: Any) -> Answer:
+    def request(self, request: S3Request, *more: Any, **options: Any) -> S3Answer:
         type(self).before(request)
         return super().request(request, *more, **options)
 
 
-def intercepted(store: S3Store, before: Callable[[Request], None]) -> S3Store:
+def intercepted(store: S3Store, before: Callable[[S3Request], None]) -> S3Store:
     bucket_type = type("InterceptedBucket", (InterceptedBucket,), {"before": staticmethod(before)})
     bucket = bucket_type(
         **{name: getattr(store.bucket, name) for name in Bucket.__dataclass_fields__}
@@ -61,5 +61,5 @@ def intercepted(store: S3Store, before: Callable[[Request], None]) -> S3Store:
 
 def unfinished_uploads(store: S3Store) -> int:
     """The number of multipart uploads that are not complete."""
-    request = Request("GET", "s3:ListBucketMultipartUploads", query={"uploads": ""})
+    request = S3Request("GET", "s3:ListBucketMultipartUploads", query={"uploads": ""})
     return store.bucket.request(request).body.count(b"<UploadId>")

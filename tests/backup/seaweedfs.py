@@ -19,7 +19,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import StoreError, s3
-from etcd_component.shared.backups.stores.s3.client import Body, Request
+from etcd_component.shared.backups.stores.s3.client import Body, S3Request
 from tests.ports import wait_for
 
 PACKAGE = "seaweedfs=4.18"
@@ -50,7 +50,7 @@ class SeaweedFs:
             **settings,
         }
 
-    def request(self, bucket: str, request: Request) -> bytes:
+    def request(self, bucket: str, request: S3Request) -> bytes:
         """The body of the answer to the administrator."""
         return s3.open_store(**self.target(bucket)).bucket.request(request).body
 
@@ -59,18 +59,18 @@ class SeaweedFs:
         form = {"Action": "AssumeRole", "Version": "2011-06-15", "RoleSessionName": "etcd"}
         body = Body.of(lambda: (urlencode({**form, "RoleArn": _ROLE + policy}).encode(),))
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
-        answer = self.request("", Request("POST", "sts:AssumeRole", headers=headers, body=body))
+        answer = self.request("", S3Request("POST", "sts:AssumeRole", headers=headers, body=body))
         return dict(re.findall(r"<(\w+)>([^<]+)</", answer.decode()))
 
     def create_bucket(
         self, name: str, *, has_versions: bool = False, has_lock: bool = False
     ) -> None:
         headers = {"x-amz-bucket-object-lock-enabled": "true"} if has_lock else {}
-        self.request(name, Request("PUT", "s3:CreateBucket", headers=headers))
+        self.request(name, S3Request("PUT", "s3:CreateBucket", headers=headers))
         if has_versions:
             text = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
             body = Body.of(lambda: (text,))
-            self.request(name, Request("PUT", "", query={"versioning": ""}, body=body))
+            self.request(name, S3Request("PUT", "", query={"versioning": ""}, body=body))
 
 
 @contextlib.contextmanager
@@ -157,7 +157,9 @@ def _wait_until_writable(server: SeaweedFs) -> None:
     server.create_bucket("ready")
     while True:
         try:
-            server.request("ready", Request("PUT", "", "ready", body=Body.of(lambda: (b"ready",))))
+            server.request(
+                "ready", S3Request("PUT", "", "ready", body=Body.of(lambda: (b"ready",)))
+            )
         except StoreError:
             if time.monotonic() > deadline:
                 raise

@@ -14,7 +14,7 @@ import pytest
 
 from etcd_component.agent.backup import trial
 from etcd_component.shared.backups.stores import StoreError, s3
-from etcd_component.shared.backups.stores.s3.client import Patience, Request
+from etcd_component.shared.backups.stores.s3.client import Patience, S3Request
 from tests import documented, proxy
 from tests.backup import seaweedfs
 from tests.backup.job import back_up
@@ -60,14 +60,14 @@ class Bucket:
     def store(self, key: str, **settings: Any) -> s3.S3Store:
         return s3.open_store(**self.server.target(self.name, key, prefix="etcd/", **settings))
 
-    def tried(self, key: str, **settings: Any) -> trial.Result:
+    def tried(self, key: str, **settings: Any) -> trial.TrialResult:
         """The result of the trial of `pulumi up`."""
         target = {"kind": "s3", **self.server.target(self.name, key, prefix="etcd/", **settings)}
         return trial._try(target, "etcd", secrets.token_hex(4), "", self.work)
 
     def snapshots_with_data(self) -> int:
         """Includes the versions behind delete markers."""
-        answer = self.server.request(self.name, Request("GET", "", query={"versions": ""}))
+        answer = self.server.request(self.name, S3Request("GET", "", query={"versions": ""}))
         return len(re.findall(rb"<Version><Key>[^<]*\.db</Key>", answer))
 
 
@@ -83,7 +83,7 @@ def new_bucket(server: SeaweedFs, tmp_path: Path) -> Any:
 
 def test_the_policy_of_the_manual_is_enough_for_small_and_large_backups(new_bucket, capsys):
     bucket = new_bucket("backups")
-    assert bucket.tried("documented") == trial.Result()
+    assert bucket.tried("documented") == trial.TrialResult()
     store = bucket.store("documented")
     assert back_up(store, bucket.work, (1, 2)) == [2]
     in_parts = replace(store, part_size=5 * MIB, largest_whole=5 * MIB)
@@ -107,7 +107,7 @@ def test_a_key_without_delete_stores_backups_with_a_warning(new_bucket, capsys, 
     result = bucket.tried("no-delete")
     assert not result.error
     assert re.search(r"grant it s3:DeleteObject\. .*`prune: false`", result.warning)
-    assert bucket.tried("no-delete", prune=False) == trial.Result()
+    assert bucket.tried("no-delete", prune=False) == trial.TrialResult()
     assert back_up(bucket.store("no-delete"), bucket.work, (1, 2)) == [1, 2]
     assert result.warning in capsys.readouterr().out
 
@@ -115,7 +115,7 @@ def test_a_key_without_delete_stores_backups_with_a_warning(new_bucket, capsys, 
 @pytest.mark.parametrize(("key", "with_data"), [("any-bucket", 2), ("versions", 1)])
 def test_old_versions_are_erased_only_if_the_key_may(new_bucket, capsys, key, with_data):
     bucket = new_bucket(has_versions=True)
-    assert bucket.tried(key) == trial.Result()
+    assert bucket.tried(key) == trial.TrialResult()
     assert back_up(bucket.store(key), bucket.work, (1, 2)) == [2]
     assert bucket.snapshots_with_data() == with_data
     assert "warning" not in capsys.readouterr().out
@@ -123,7 +123,7 @@ def test_old_versions_are_erased_only_if_the_key_may(new_bucket, capsys, key, wi
 
 def test_locked_backups_are_not_hidden_behind_delete_markers(new_bucket):
     bucket = new_bucket(has_lock=True)
-    assert bucket.tried("locks", lock_days=1) == trial.Result()
+    assert bucket.tried("locks", lock_days=1) == trial.TrialResult()
     assert back_up(bucket.store("locks", lock_days=1), bucket.work, (1, 2)) == [1, 2]
     assert "s3:PutObjectRetention" in bucket.tried("read-only", lock_days=1).error
     assert "has no object lock" in new_bucket().tried("locks", lock_days=1).error
@@ -131,10 +131,10 @@ def test_locked_backups_are_not_hidden_behind_delete_markers(new_bucket):
 
 def test_uploads_in_parts_work_beside_an_unfinished_one_without_a_date(new_bucket, server):
     bucket = new_bucket()
-    server.request(bucket.name, Request("POST", "", "etcd/unfinished", {"uploads": ""}))
+    server.request(bucket.name, S3Request("POST", "", "etcd/unfinished", {"uploads": ""}))
     store = replace(bucket.store(ADMIN), part_size=5 * MIB, largest_whole=5 * MIB)
     assert back_up(store, bucket.work, (1,), size=6 * MIB) == [1]
-    uploads = server.request(bucket.name, Request("GET", "", query={"uploads": ""}))
+    uploads = server.request(bucket.name, S3Request("GET", "", query={"uploads": ""}))
     assert (uploads.count(b"<Upload>"), b"<Initiated>" in uploads) == (1, False)
 
 
@@ -145,7 +145,7 @@ def test_a_session_token_of_the_server_works_through_a_proxy(new_bucket, server,
     with proxy.running(tmp_path, server.port) as tunnel:
         settings = {"credentials": "process", "credential_process": f"cat {file}"}
         settings |= {"proxy": tunnel.url, "proxy_login": proxy.LOGIN}
-        assert bucket.tried("unused", **settings) == trial.Result()
+        assert bucket.tried("unused", **settings) == trial.TrialResult()
         store = bucket.store("unused", **settings)
         assert back_up(store, bucket.work, (1, 2)) == [2]
         file.write_text(json.dumps(printed | {"SessionToken": None}))

@@ -9,9 +9,9 @@ from etcd_component.agent.etcd import snapshot_file, unapplied
 from etcd_component.agent.restore import logins, patroni, raft_index
 from etcd_component.etcd_api.errors import etcd_error
 from etcd_component.shared.access.hold import Hold
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.restore import database_file, patroni_keys
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 from tests.backup.local_etcd import LOGIN, programs, serving
 
 __all__ = ["programs"]
@@ -89,13 +89,15 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
     keys = {"initialize": "7589012345678901234", "config": "\udcff" * 9000}
     login = {"name": "pg", "password": "new"}
     admin = {"name": "admin", "password": "new"}
-    roles = {"pg": [Permission("readwrite", "/pg/", "/pg0").as_json()]}
+    roles = {"pg": [RangePermission("readwrite", "/pg/", "/pg0").as_json()]}
     leader = {"key": base64.b64encode(b"/pg/leader").decode()}
     with serving(programs, today.parent) as call:
-        logins.admit(Root(call), [Login("pg", login, roles), Login("other", {"password": "x"}, {})])
-        logins.admit(Root(call), [Login("admin", admin, {"root": []})])
+        logins.admit(
+            Root(call), [EtcdLogin("pg", login, roles), EtcdLogin("other", {"password": "x"}, {})]
+        )
+        logins.admit(Root(call), [EtcdLogin("admin", admin, {"root": []})])
         for values in ({"config": "old", "sync": "deleted"}, keys):
-            change = patroni_keys.Change("/pg/", (*{"sync"} - {*values},), values, {}, 30)
+            change = patroni_keys.ScopeChange("/pg/", (*{"sync"} - {*values},), values, {}, 30)
             patroni.write(Root(call), [change])
         Root(call).call("kv/put", leader)
     file = today / "snap/db"
@@ -109,7 +111,7 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
     with serving(programs, past.parent) as call:
         old = Root(call).call("kv/put", leader)["header"]["revision"]
         patroni.write(Root(call), patroni_keys.changes({"/pg/leader": ""}, current))
-        logins.admit(Root(call), [Login("admin", {"password": "old"}, {})])
+        logins.admit(Root(call), [EtcdLogin("admin", {"password": "old"}, {})])
         carried = logins.in_use(file, current, Hold())
         assert [each.name for each in carried] == ["admin", "pg"]
         logins.admit(Root(call), 2 * carried)
@@ -125,7 +127,7 @@ def test_data_in_an_unknown_format_is_left_as_it_is(programs, former, tmp_path):
     (log,) = member.glob("wal/*.wal")
     log.write_bytes(b"another format")
     before = {file: file.read_bytes() for file in [log, *member.glob("snap/*")]}
-    with pytest.raises(raft_index.UnknownFormat):
+    with pytest.raises(raft_index.UnknownDataFormat):
         raft_index.raise_to(member, FIRST)
     assert {file: file.read_bytes() for file in [log, *member.glob("snap/*")]} == before
 

@@ -11,7 +11,7 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import AlreadyThere, Locked, StoreError
-from etcd_component.shared.backups.stores.s3.client import Body, Request
+from etcd_component.shared.backups.stores.s3.client import Body, S3Request
 from etcd_component.shared.backups.stores.s3.errors import Rejected
 from tests.backup.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 from tests.backup.s3_stores import (
@@ -53,7 +53,7 @@ def test_an_upload_does_not_overwrite_a_concurrent_upload(
     mine.write_bytes(bytes(size))
     other.write_bytes(b"other")
 
-    def overtake(request: Request) -> None:
+    def overtake(request: S3Request) -> None:
         if request.headers.get("If-None-Match"):
             store.put("one", other)
 
@@ -72,7 +72,7 @@ def test_a_retried_upload_succeeds_if_the_first_one_was_stored(
     source = tmp_path / "source"
     source.write_bytes(bytes(size))
 
-    def send_before(request: Request) -> None:
+    def send_before(request: S3Request) -> None:
         if request.headers.get("If-None-Match"):
             store.bucket.request(request)
 
@@ -88,7 +88,7 @@ def test_an_upload_interrupted_by_a_server_crash_can_be_repeated(
     server.create_bucket("backups")
     store = opened(server, "backups")
 
-    def kill(request: Request) -> None:
+    def kill(request: S3Request) -> None:
         if request.query.get("partNumber") == "2":
             server.kill()
 
@@ -111,7 +111,7 @@ def test_old_interrupted_uploads_are_aborted(
 ) -> None:
     store = opened(s3_server, bucket, prefix="etcd")
     for key in ("etcd/one", "etcd/two", "etcd/base.tar", "others/one"):
-        store.bucket.request(Request("POST", "s3:PutObject", key, {"uploads": ""}))
+        store.bucket.request(S3Request("POST", "s3:PutObject", key, {"uploads": ""}))
     monkeypatch.setattr("etcd_component.shared.backups.stores.s3.ABANDONED", -60)
     store.clean_up(lambda name: name in {"one", "two"})
     assert unfinished_uploads(store) == 2
@@ -135,8 +135,8 @@ def test_files_lists_only_objects_directly_below_the_prefix(
     source = tmp_path / "source"
     source.write_text("content")
     store = opened(s3_server, bucket, prefix="/etcd/")
-    store.bucket.request(Request("PUT", "s3:PutObject", "etcd/"))
-    store.bucket.request(Request("PUT", "s3:PutObject", "etcd/old/"))
+    store.bucket.request(S3Request("PUT", "s3:PutObject", "etcd/"))
+    store.bucket.request(S3Request("PUT", "s3:PutObject", "etcd/old/"))
     opened(s3_server, bucket, prefix="etcd/old").put("1.db", source)
     opened(s3_server, bucket, prefix="etcd-2").put("2.db", source)
     opened(s3_server, bucket).put("3.db", source)
@@ -177,11 +177,11 @@ def test_remove_deletes_all_versions_of_a_file(
     store = opened(s3_server, bucket)
     text = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
     body = Body.of(lambda: (text,))
-    store.bucket.request(Request("PUT", "", query={"versioning": ""}, body=body))
+    store.bucket.request(S3Request("PUT", "", query={"versioning": ""}, body=body))
     (tmp_path / "source").write_text("content")
     store.put("one", tmp_path / "source")
     store.remove("one")
-    versions = store.bucket.request(Request("GET", "", query={"versions": ""})).body
+    versions = store.bucket.request(S3Request("GET", "", query={"versions": ""})).body
     assert b"<Key>" not in versions
 
 
@@ -245,7 +245,7 @@ def test_an_upload_with_a_wrong_checksum_is_rejected(s3_server: S3Server, bucket
     store = opened(s3_server, bucket)
     body = replace(Body.of(lambda: (b"content",)), pieces=lambda: (b"CONTENT",))
     with pytest.raises(Rejected):
-        store.bucket.request(Request("PUT", "s3:PutObject", "one", body=body))
+        store.bucket.request(S3Request("PUT", "s3:PutObject", "one", body=body))
     assert store.files() == {}
 
 

@@ -47,7 +47,7 @@ def test_messages_name_present_topics():
 
 @pytest.mark.parametrize("page", pages.by_path().values(), ids=pages.by_path())
 def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
-    assert topics.find(page.topic) == topics.find(page.path) == topics.Place(page)
+    assert topics.find(page.topic) == topics.find(page.path) == topics.ManualPlace(page)
     prose = re.sub(r"(?ms)^```.*?^```$", "", plain_text.render(page.text, page, 80))
     assert [line for line in prose.splitlines() if len(line) > 80 and " " in line.strip()] == []
     links = set(re.findall(r"(?<!`)\[help\s+(\S+?)\]", prose))

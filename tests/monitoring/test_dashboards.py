@@ -18,7 +18,7 @@ import pytest
 import yaml
 
 from etcd_component.cli.commands.dashboards.download import vmui_files
-from etcd_component.cli.commands.dashboards.vmui import Server
+from etcd_component.cli.commands.dashboards.vmui import VmuiServer
 from etcd_component.cli.commands.dashboards.vmui_style import REPLACEMENTS
 from etcd_component.monitoring.dashboards import boards
 from etcd_component.monitoring.dashboards.shape import Board, Colour
@@ -84,7 +84,7 @@ def victoria(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 @pytest.fixture(scope="module")
 def served(victoria: str) -> Iterator[str]:
     """What `etcd-cluster dashboards` serves."""
-    with Server(vmui_files(), victoria, "", 0) as server:
+    with VmuiServer(vmui_files(), victoria, "", 0) as server:
         threading.Thread(target=server.serve_forever).start()
         yield f"http://127.0.0.1:{server.server_port}"
         server.shutdown()

@@ -12,7 +12,7 @@ from dev.nodes import foreign
 from etcd_component.observe import running_etcd
 from etcd_component.observe.adoption import inspected
 from etcd_component.plan.adoption.setting_changes import changes
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from tests.node.adoption import NEW, inspect, planned
@@ -39,7 +39,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     numbered = {host: {"etcd_seq": seq} for seq, host in enumerate(hosts, 1)}
     (new,) = planned(nodes, {"etcd": {"hosts": numbered}}).clusters
     seen = having_seen(stack_plan_of(NEW, new), other_etcd=running_etcd.observed(plan_of(NEW, new)))
-    (warning,) = checked(seen, Stage.OBSERVED).warnings
+    (warning,) = checked(seen, CheckStage.OBSERVED).warnings
     assert f"`etcd-cluster inspect {' '.join(hosts)}`" in warning.remedy
     line, agent = command_line.loaded(["preflight", "--name", "etcd-1", "--data", "/data/etcd"])
     refusal = client.run_once(new.instances[0].node.login, line, agent, 60)[2]

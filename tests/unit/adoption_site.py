@@ -121,7 +121,7 @@ def site(read, context, monkeypatch):
     monkeypatch.setattr(observation.uploads, "observed", lambda _: {})
     monkeypatch.setattr(inspecting, "inspect", site.inspect)
     monkeypatch.setattr(
-        patroni_scopes, "read", lambda nodes, _: [*map(patroni_scopes.Machine, nodes)]
+        patroni_scopes, "read", lambda nodes, _: [*map(patroni_scopes.MachineAnswer, nodes)]
     )
     monkeypatch.setattr(run, "current", lambda: run_after(site.previous))
     for level in ("info", "warn"):

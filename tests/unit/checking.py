@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from tests.unit.plans import stack_plan_of
 
 
 def refused(state, *models, stage=None):
     """Return the refusals of one stage, or else those with which a review of the edit ends."""
-    stages = [stage] if stage else [Stage.PRECONDITION, Stage.EDIT]
+    stages = [stage] if stage else [CheckStage.PRECONDITION, CheckStage.EDIT]
     return [*checked(stack_plan_of(state, *models), *stages).refusals]
 
 

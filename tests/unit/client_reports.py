@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from etcd_component.model import Delivery, Node
 from etcd_component.shared.patroni.scope import Server
-from etcd_component.shared.protocol.delivery import Program, Report, Settings
+from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
 from tests.unit.demotions import PG, scope
 from tests.unit.recording import cluster
 
@@ -12,8 +12,8 @@ FIRST, SECOND = "10.0.9.1", "10.0.9.2"
 _LOGIN = cluster(1).instances[0].node.login
 SERVERS = Delivery(tuple(Node(each, replace(_LOGIN, host=each)) for each in (FIRST, SECOND)))
 HOSTED = replace(PG, delivery=SERVERS)
-GOOD = Settings("pg", certificate="PEM", login_works=True)
-DOWN = Report("pg", "no route", has_answered=False)
+GOOD = FoundSettings("pg", certificate="PEM", login_works=True)
+DOWN = DeliveryReport("pg", "no route", has_answered=False)
 
 
 def served(name="main", *, paused=False, **fields):
@@ -23,7 +23,7 @@ def served(name="main", *, paused=False, **fields):
 
 
 def running(name="db2", settings=GOOD, **fields):
-    program = Program(
+    program = ClientProgram(
         "patroni.service",
         is_running=True,
         settings=settings,
@@ -31,4 +31,4 @@ def running(name="db2", settings=GOOD, **fields):
         name=name,
         prefix="/pg/main/",
     )
-    return Report("pg", settings=settings, programs=(replace(program, **fields),))
+    return DeliveryReport("pg", settings=settings, programs=(replace(program, **fields),))

@@ -7,7 +7,7 @@ from etcd_component.model import Client, Permission
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions, logins
 from etcd_component.render.desired_state import cluster_document
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import access
 from tests.unit.checking import having_seen
 from tests.unit.plans import stack_plan_of
@@ -51,7 +51,7 @@ def planned(before, after, *scopes, in_etcd=None, previous=None, **reading):
     (plan,) = stack.clusters
     if not (plan.adopting or demotions.needs_keys(plan, is_preview=False)):
         return stack
-    view = PatroniView(Reading(scopes or (scope(),), **reading))
+    view = PatroniView(ScopesReading(scopes or (scope(),), **reading))
     if logins.may_change(plan):
         actual = access.declared(cluster_document(in_etcd or before))
         view = replace(view, users=actual.users, roles=actual.roles)

@@ -1,7 +1,7 @@
 """Disks that hold a member's data and its backups."""
 
 from etcd_component.shared.backups.backup import Keep
-from etcd_component.shared.space.disk import BACKUPS, Disk, Footprint, LocalBackups, Use
+from etcd_component.shared.space.disk import BACKUPS, Disk, DiskUse, Footprint, LocalBackups
 
 MIB, GIB = 1 << 20, 1 << 30
 DEFAULT = Keep(last=3, hourly=24, daily=7, weekly=8)
@@ -14,7 +14,7 @@ def disk(size, free, database, quota=8 * GIB, stored=0, keep=DEFAULT):
         size,
         free,
         (Footprint(database, 128 * MIB, quota),),
-        (Use(BACKUPS, "/var/backups/etcd", stored),),
+        (DiskUse(BACKUPS, "/var/backups/etcd", stored),),
         LocalBackups(stored, database, keep),
         "/data/etcd",
     )

@@ -4,9 +4,9 @@ import json
 
 from etcd_component.model import Node
 from etcd_component.model.login import Login
-from etcd_component.shared.adoption.contents import Contents, Store
+from etcd_component.shared.adoption.contents import ClusterKeys, Contents
 from etcd_component.shared.patroni import parser
-from etcd_component.status.discovery.patroni_scopes import Machine
+from etcd_component.status.discovery.patroni_scopes import MachineAnswer
 
 MAIN = "/service/main/"
 
@@ -37,8 +37,8 @@ def keys(members="", *, prefix=MAIN, pause=True, primary="db-1", **others):
 
 def store(values, api="v3", **fields):
     usual = {"cluster_id": 1, "scopes": tuple(parser.scopes(values, api)), "others": {"v3": 0}}
-    return Store(700, **usual | fields)
+    return ClusterKeys(700, **usual | fields)
 
 
 def machine(*stores, host="10.0.0.1", error="", **fields):
-    return Machine(Node(host, Login(host, 22, "root")), Contents(stores, **fields), error)
+    return MachineAnswer(Node(host, Login(host, 22, "root")), Contents(stores, **fields), error)

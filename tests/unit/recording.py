@@ -26,7 +26,7 @@ from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
 from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.resources.engine import ordering, random_values
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.state import former_inputs
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
@@ -242,7 +242,11 @@ def _name(urn: str) -> str:
 
 def run_after(state):
     """A run that has read this parsed state; None stands for no state."""
-    return Run(stack_record(state), former_inputs.read(state)) if state else Run(UNAVAILABLE)
+    return (
+        EngineRun(stack_record(state), former_inputs.read(state))
+        if state
+        else EngineRun(UNAVAILABLE)
+    )
 
 
 def record(

@@ -8,9 +8,9 @@ from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.shared.access.hold import Hold, interim_user, lasting_user
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
-from etcd_component.shared.protocol.delivery import Program, Report, Settings
+from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
 from etcd_component.ssh.errors import InspectionError
 from tests.unit.recording import node
 
@@ -115,7 +115,7 @@ class World:
         scope = Scope(
             PREFIX, servers=servers, leader=PRIMARY, is_paused=self.is_paused, name="main"
         )
-        return Reading((scope,))
+        return ScopesReading((scope,))
 
     def visit(self, login, requests):
         with self._lock:
@@ -126,7 +126,7 @@ class World:
     def _serve(self, address, request):
         machine, error, written, reloads = self.machines[address], "", (), False
         if machine.is_down:
-            return Report(request.client, "timed out", has_answered=False)
+            return DeliveryReport(request.client, "timed out", has_answered=False)
         wanted = (request.user, request.password), request.files["client.crt"]
         if request.mode != delivery.LOOK and wanted != (machine.stored, machine.certificate):
             if machine.is_full:
@@ -142,13 +142,13 @@ class World:
             delivery.PASSWORD: machine.stored[1] != request.password,
             delivery.CERTIFICATE: machine.certificate != wanted[1],
         }
-        settings = Settings(
+        settings = FoundSettings(
             machine.stored[0],
             certificate=machine.certificate,
             differs=tuple(filter(differs.get, differs)),
             login_works=request.tries_login and machine.stored in self.users.items(),
         )
-        program = Program(
+        program = ClientProgram(
             is_running=True,
             settings=settings,
             has_loaded_login=machine.loaded == machine.stored,
@@ -157,6 +157,6 @@ class World:
             name=address,
             prefix=PREFIX,
         )
-        return Report(
+        return DeliveryReport(
             request.client, error, settings=settings, programs=(program,), written=written
         )

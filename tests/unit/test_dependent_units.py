@@ -20,11 +20,11 @@ from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.waits import Waits
 from etcd_component.cli.commands import inspect
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter
-from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.facts import parse
 from etcd_component.status.output.formats import as_text
@@ -57,7 +57,11 @@ def test_no_module_stops_or_restarts_etcd_together_with_its_dependents():
 
 @pytest.mark.parametrize(
     ("listing", "has_joined", "kind"),
-    [("ConflictedBy", False, Finding), ("ConflictedBy", True, Remark), ("BoundBy", False, Remark)],
+    [
+        ("ConflictedBy", False, MachineFinding),
+        ("ConflictedBy", True, Remark),
+        ("BoundBy", False, Remark),
+    ],
 )
 def test_the_preflight_refuses_only_a_new_member_in_conflict(machine, listing, has_joined, kind):
     machine.add_patroni(listing)
@@ -70,7 +74,7 @@ def test_the_facts_include_dependents_of_the_former_unit(machine, monkeypatch):
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "")
     monkeypatch.setattr(facts, "_members", lambda *_: {})
     machine.configure()
-    markers.note_adoption(machine.paths, Adoption("ab", FINISHED, unit="old.service"))
+    markers.note_adoption(machine.paths, NodeAdoption("ab", FINISHED, unit="old.service"))
     machine.add_patroni("RequiredBy")
     machine.add_patroni("ConsistsOf", "old.service")
     read = parse(json.dumps(facts.collect(machine.paths, ""))).dependents
@@ -81,7 +85,7 @@ def test_the_status_has_a_note_and_a_preview_a_warning(site):
     observation = with_facts(three(), 2, dependents=(patroni(),))
     finding = finding_of(observation, "dependent-unit")
     assert (finding.note, NAMED in finding.message) == (True, True)
-    Reporter(Run()).drift(stack_plan_of(None, cluster(3)), [analyze(observation)])
+    Reporter(EngineRun()).drift(stack_plan_of(None, cluster(3)), [analyze(observation)])
     assert f"etcd-2: {patroni()}" in site.printed
 
 
@@ -124,7 +128,7 @@ def test_an_adoption_is_refused_only_if_it_does_harm(site, setting, unit, user, 
 
 
 def test_the_switch_sees_a_dependency_that_is_newer_than_the_claim(machine, switched):
-    record = Adoption("ab", CLAIMED, version="3.6.16", unit="old.service")
+    record = NodeAdoption("ab", CLAIMED, version="3.6.16", unit="old.service")
     markers.note_adoption(machine.paths, record)
     machine.add_patroni("BoundBy", "old.service")
     with pytest.raises(Refusal, match="is not adopted: patroni"):
@@ -135,7 +139,7 @@ def test_a_hand_back_does_not_stop_a_bound_unit(member, monkeypatch):
     monkeypatch.setattr(locking, "hold", lambda *_: None)
     monkeypatch.setattr(hand_back, "_require_program", lambda *_: None)
     member.unit = replace(member.unit, active="inactive")
-    markers.note_adoption(member.paths, Adoption("ab", FINISHED, unit="old.service"))
+    markers.note_adoption(member.paths, NodeAdoption("ab", FINISHED, unit="old.service"))
     member.add_patroni("BoundBy")
     with pytest.raises(Refusal, match="is not handed back: patroni"):
         hand_back.hand_back(frame.Run(*UNINSTALL, UninstallOptions(), Waits()))

@@ -9,7 +9,7 @@ import pytest
 
 from dev import released
 from etcd_component.agent.commands import NODE as AGENT
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
@@ -129,7 +129,7 @@ def test_node_files_and_manifest_are_read(node, previous, stored):
     assert not state.under_way
     assert claim_file.read(node.paths).owner == previous.stashed("etcd-owner")
     assert DefragSettings.load(node.paths).rule.min_free_percent == 50
-    assert Record.load(node.paths).checked > 0
+    assert DefragRecord.load(node.paths).checked > 0
     manifest = next(
         text for path, text in stored["node"].items() if path.startswith("/var/backups/")
     )

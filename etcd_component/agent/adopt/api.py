@@ -29,7 +29,7 @@ from etcd_component.shared.restore import database_file
 from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
-    from etcd_component.shared.adoption.found import Found, Port, Request
+    from etcd_component.shared.adoption.found import Found, InspectionRequest, Port
 
 PIGSTY_PASSWORD = Path("/etc/etcd/etcd.pass")
 _SECONDS = 8.0
@@ -37,7 +37,7 @@ _SECONDS = 8.0
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "127.0.0.1"}  # noqa: S104
 
 
-def ask(found: Found, request: Request) -> Found:
+def ask(found: Found, request: InspectionRequest) -> Found:
     """The member with what its API says; `unhealthy` has the reason if that is not all."""
     with contextlib.ExitStack() as stack:
         try:
@@ -119,7 +119,7 @@ def _hexadecimal(text: str) -> int:
         raise UnexpectedAnswer("it does not say its ID") from None
 
 
-def _access(found: Found, client: Connection, request: Request) -> Access:
+def _access(found: Found, client: Connection, request: InspectionRequest) -> Access:
     access = Access()
     try:
         access = Access(enabled=_requires_login(client))

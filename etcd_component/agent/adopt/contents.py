@@ -17,7 +17,7 @@ from etcd_component.agent.system import host, process
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.adoption import endpoint
-from etcd_component.shared.adoption.contents import DATA_PARENTS, Contents, Query, Store
+from etcd_component.shared.adoption.contents import DATA_PARENTS, ClusterKeys, Contents, Query
 from etcd_component.shared.io.output import print_json, refuse
 from etcd_component.shared.machine.paths import CONFIGURATIONS, Paths, clusters
 
@@ -59,8 +59,8 @@ def _with_own_files(found: Found) -> Found:
     return replace(found, settings=values, client=client, peer=peer)
 
 
-def _store(found: Found, passwords: Sequence[str]) -> Store:
-    store = Store(found.pid, address=_address(found))
+def _store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
+    store = ClusterKeys(found.pid, address=_address(found))
     if found.config_file and not found.settings:
         return replace(store, error=f"its port is unknown: {found.unreadable}")
     # Any user can start a program that is called etcd, and would learn the password.

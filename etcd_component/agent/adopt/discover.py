@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.adopt import api, installed, ports, processes, simple_yaml
 from etcd_component.agent.system import dependents, mounts, privileges, process
 from etcd_component.shared.adoption import settings
-from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, Request
+from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, InspectionRequest
 from etcd_component.shared.io.output import print_json, refuse
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.values.parsing import captured
@@ -27,10 +27,10 @@ _IN_DATA = {"", "member", "lost+found"}
 
 
 def run(run: Run) -> None:
-    """Print what runs here and what is left, as JSON. Standard input may have a `Request`."""
+    """Print what runs here and what is left, as JSON. Stdin may have an `InspectionRequest`."""
     text = "" if sys.stdin.isatty() else run.stdin
     try:
-        request = Request(**json.loads(text or "{}"))
+        request = InspectionRequest(**json.loads(text or "{}"))
     except (ValueError, TypeError):
         refuse('standard input is not a request such as {"root_password": "..."}')
     running = [asdict(found) for found in members(request)]
@@ -44,10 +44,10 @@ def _final_snapshots() -> list[str]:
     return sorted(file.name for file in FINAL_SNAPSHOTS.glob("*.db"))
 
 
-def members(request: Request | None = None) -> list[Found]:
+def members(request: InspectionRequest | None = None) -> list[Found]:
     """Every running etcd, by process ID. `request` has the logins to try."""
     return [
-        _with_version(api.ask(found, request or Request()))
+        _with_version(api.ask(found, request or InspectionRequest()))
         if found.unit and not found.unreadable
         else found
         for found in configured()

@@ -24,12 +24,12 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from etcd_component.agent.adopt.client_port import ClientPort
-    from etcd_component.shared.adoption.contents import Store
+    from etcd_component.shared.adoption.contents import ClusterKeys
 
 _MALFORMED = (KeyError, TypeError, ValueError, AttributeError)
 
 
-def read(store: Store, port: ClientPort, passwords: Sequence[str]) -> Store:
+def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> ClusterKeys:
     """The store with what the member says; `error` has the reason if that is not all."""
     try:
         version = str(port.ask("/version").get("etcdserver"))
@@ -67,7 +67,7 @@ def _logged_in(api: _V2 | _V3, passwords: Sequence[str]) -> dict[str, str]:
     raise NoLogin
 
 
-def _with_keys(store: Store, values: Mapping[str, str], api: str) -> Store:
+def _with_keys(store: ClusterKeys, values: Mapping[str, str], api: str) -> ClusterKeys:
     scopes = parser.scopes(values, api)
     prefixes = tuple(scope.prefix for scope in scopes)
     others = sum(not key.startswith(prefixes) for key in values)

@@ -39,7 +39,7 @@ class TargetRecord:
 
 
 @dataclass
-class Record:
+class BackupRecord:
     """All targets, and this member's own work."""
 
     targets: dict[str, TargetRecord] = field(default_factory=dict)
@@ -49,7 +49,7 @@ class Record:
     """How many runs in a row have failed."""
 
     @classmethod
-    def load(cls, path: Path) -> Record:
+    def load(cls, path: Path) -> BackupRecord:
         """An empty one where there is none, or where it cannot be read."""
         try:
             document = json.loads(files.read_text(path) or "{}")

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import directory_store
-from etcd_component.agent.backup.record import Record
+from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.runtime import disks
 from etcd_component.shared.backups import backup_names, future
 from etcd_component.shared.backups.stores import StoreError
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:
+def _read(paths: Paths) -> tuple[BackupSettings, BackupRecord] | None:
     """None without backups, or if their settings cannot be read: a backup says so."""
     settings = BackupSettings.find(paths)
     if settings is None:
         return None
-    record = Record.load(paths.backup_record)
+    record = BackupRecord.load(paths.backup_record)
     record.targets = {name: record.of(name) for name in settings.targets}
     return settings, record
 
@@ -61,7 +61,9 @@ def _local_directory(settings: BackupSettings, name: str) -> str:
     return "" if not directory or disks.is_remote(Path(directory)) else directory
 
 
-def _ahead(paths: Paths, settings: BackupSettings, record: Record, name: str) -> tuple[str, ...]:
+def _ahead(
+    paths: Paths, settings: BackupSettings, record: BackupRecord, name: str
+) -> tuple[str, ...]:
     """The backups of a target that are dated in the future. A server may hang, so none is asked."""
     if directory := _local_directory(settings, name):
         with contextlib.suppress(StoreError):

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption, local_copy
-from etcd_component.agent.backup.record import Record
+from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.member import defrag_wait, software, split_brain
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
@@ -25,7 +25,7 @@ from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
-from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.backups.stores import StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
@@ -59,7 +59,7 @@ _PAUSE = 0.3
 def run(run: Run[BackupOptions]) -> None:
     """Now, or with --scheduled where one is due. Raises Refusal if a target got none."""
     paths, state = run.paths, node_state.read(run.paths)
-    instance = as_it_runs(Instance.load(paths), state, Client(paths.pki, SHORT))
+    instance = as_it_runs(Instance.load(paths), state, EtcdClient(paths.pki, SHORT))
     options, settings = run.options, BackupSettings.load(paths)
     found = () if options.scheduled or options.local else split_brain.look(instance)
     if reason := split_brain.objection_to_backup(instance.name, found):
@@ -69,7 +69,7 @@ def run(run: Run[BackupOptions]) -> None:
     else:
         if not (options.scheduled or options.with_second):
             local_copy.warn_if_single(instance.name, settings)
-        _, errors = Job(run, instance, settings).do(scheduled=options.scheduled)
+        _, errors = BackupJob(run, instance, settings).do(scheduled=options.scheduled)
     for error in errors[1:]:
         complain(f"{instance.name}: " + error)
     if errors:
@@ -96,7 +96,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths, state):
         say(f"{instance.name}: its certificate or CA has expired, so no backup can be taken")
         return
-    client = Client(paths.pki, SHORT)
+    client = EtcdClient(paths.pki, SHORT)
     instance = as_it_runs(instance, state, client)
     if reason := split_brain.objection_to_backup(instance.name, split_brain.look(instance)):
         # The update goes on, because it may be the rejoin that ends the split.
@@ -114,7 +114,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
 def _take_local(
     run: Run, instance: Instance, *, before_edit: bool = False
 ) -> tuple[bool, list[str]]:
-    """Like `Job.do`, for the targets on this machine's disks."""
+    """Like `BackupJob.do`, for the targets on this machine's disks."""
     paths = instance.paths
     try:
         settings = local_copy.narrowed(BackupSettings.load(paths))
@@ -124,13 +124,13 @@ def _take_local(
     if not settings.targets:
         say(f"{instance.name}: takes no further backup, because no target is on its own disks")
         return False, []
-    if not Client(paths.pki).has_leader(instance.client_url):
+    if not EtcdClient(paths.pki).has_leader(instance.client_url):
         return False, ["its etcd does not serve"]
     local_copy.await_new_name()
-    return Job(run, instance, settings, before_edit=before_edit).do()
+    return BackupJob(run, instance, settings, before_edit=before_edit).do()
 
 
-def _take_required(run: Run, instance: Instance, client: Client) -> None:
+def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
     """The first voter's backup before an edit. Raises Refusal if no target got it."""
     if not client.has_leader(instance.client_url):
         if _may_have_leader(instance):
@@ -147,7 +147,7 @@ def _take_required(run: Run, instance: Instance, client: Client) -> None:
     settings = BackupSettings.load(instance.paths)
     if settings.voters == 1:
         local_copy.warn_if_single(instance.name, settings)
-    is_stored, errors = Job(run, instance, settings, before_edit=True).do()
+    is_stored, errors = BackupJob(run, instance, settings, before_edit=True).do()
     for error in errors:
         warn(f"{instance.name}: " + error)
     if not is_stored:
@@ -161,7 +161,7 @@ def _take_required(run: Run, instance: Instance, client: Client) -> None:
 
 
 @dataclass(frozen=True)
-class Origin:
+class SnapshotOrigin:
     """Where a snapshot comes from. A member's file does not tell its cluster."""
 
     member: str
@@ -170,8 +170,8 @@ class Origin:
 
 
 def receive(
-    waits: Waits, client: Client, member: Instance | Member, token: str, snapshot: Path
-) -> Origin:
+    waits: Waits, client: EtcdClient, member: Instance | Member, token: str, snapshot: Path
+) -> SnapshotOrigin:
     """Save the snapshot of a member. Raises ApiError, Refusal."""
     members = client.members(member.peer_url)
     defrag_wait.await_defragmentation(client, members, waits.busy)
@@ -182,18 +182,18 @@ def receive(
     stall = waits.snapshot_stall
     if not snapshot_file.receive(connection, token, snapshot, member.name, status.size, stall):
         refuse("the snapshot is incomplete. The next run takes another one")
-    return Origin(member.name, status.cluster_id, tuple(names))
+    return SnapshotOrigin(member.name, status.cluster_id, tuple(names))
 
 
 def _may_have_leader(instance: Instance) -> bool:
     """Whether etcd runs, but does not say in time whether it has a leader."""
     if not systemd.is_active(instance.paths.unit):
         return False
-    answer = Client(instance.paths.pki).metric(instance.client_url, "etcd_server_has_leader")
+    answer = EtcdClient(instance.paths.pki).metric(instance.client_url, "etcd_server_has_leader")
     return answer is None or answer == 1
 
 
-class Job:
+class BackupJob:
     """The backup of one run. With `save_replaced`, of the data that a restore replaces.
 
     That one, and one `before_edit`, may use the disk space that is reserved for etcd's growth: the
@@ -205,7 +205,7 @@ class Job:
         run: Run,
         instance: Instance,
         settings: BackupSettings,
-        save_replaced: Callable[[Path], Origin] | None = None,
+        save_replaced: Callable[[Path], SnapshotOrigin] | None = None,
         *,
         before_edit: bool = False,
     ) -> None:
@@ -215,12 +215,12 @@ class Job:
         self._before_restore = save_replaced is not None
         self._is_routine = not (before_edit or self._before_restore)
         self._save = save_replaced or self._save_own
-        self._client = Client(instance.paths.pki)
+        self._client = EtcdClient(instance.paths.pki)
         self._work = instance.paths.backup_work
         self._snapshot = self._work / "snapshot.db"
         self._stored = self._work / "snapshot.db.age" if settings.recipients else self._snapshot
         """What the stores get: the snapshot, or its encrypted copy."""
-        self._record = Record.load(instance.paths.backup_record)
+        self._record = BackupRecord.load(instance.paths.backup_record)
         self._errors: list[str] = []
 
     def do(self, *, scheduled: bool = False) -> tuple[bool, list[str]]:
@@ -328,7 +328,7 @@ class Job:
 
     # ---- the snapshot
 
-    def _save_own(self, snapshot: Path) -> Origin:
+    def _save_own(self, snapshot: Path) -> SnapshotOrigin:
         """Outlasts an election: the voter whose backup this takes over may have led."""
         split_brain.check_backup(self._instance)
         url, waits = self._instance.client_url, self._run.waits
@@ -343,7 +343,7 @@ class Job:
                         raise
                 time.sleep(_PAUSE)
 
-    def _take(self) -> tuple[Backup, Manifest]:
+    def _take(self) -> tuple[StoredBackup, Manifest]:
         """Raises Refusal."""
         instance, settings = self._instance, self._settings
         snapshot, stored = self._snapshot, self._stored
@@ -375,11 +375,11 @@ class Job:
             before_restore=self._before_restore,
         )
         name = BackupName(taken, contents.revision, instance.cluster, settings.stack)
-        return Backup(name, is_encrypted=bool(settings.recipients)), manifest
+        return StoredBackup(name, is_encrypted=bool(settings.recipients)), manifest
 
     # ---- storing
 
-    def _store(self, target: Target, backup: Backup, manifest: Manifest) -> bool:
+    def _store(self, target: Target, backup: StoredBackup, manifest: Manifest) -> bool:
         """Whether the target has the backup now, even if old ones cannot be pruned."""
         try:
             self._require_room(target, manifest.stored_size)
@@ -425,11 +425,11 @@ class Job:
             # The work files are still there, and the copy that is read back comes on top.
             disks.require_space("a backup", host.existing_parent(directory), 2 * size)
 
-    def _verification_is_due(self, newest: Backup | None) -> bool:
+    def _verification_is_due(self, newest: StoredBackup | None) -> bool:
         every = self._settings.verify_every
         return bool(every) and is_due(newest.name.taken if newest else 0, time.time(), every, 0)
 
-    def _verify(self, target: Target, backup: Backup, copy: Path) -> None:
+    def _verify(self, target: Target, backup: StoredBackup, copy: Path) -> None:
         """Restore what was read back; where it is encrypted, what was encrypted. Raises StoreError.
 
         The private key is never on a node, so `etcd-cluster backup-verify` does the rest.

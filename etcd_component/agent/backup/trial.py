@@ -41,7 +41,7 @@ _NOT_IN_TRIAL = re.compile(
 
 
 @dataclass(frozen=True)
-class Result:
+class TrialResult:
     """How the trial of one target went."""
 
     error: str = ""
@@ -74,7 +74,7 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
         _run_service(instance, service)
         results = json.loads((work / "results").read_text(encoding="utf-8"))
     for name, fields in results.items():
-        result = Result(**fields)
+        result = TrialResult(**fields)
         if result.warning:
             warn(f"{instance.name}: target {name}: {result.warning}")
         if result.error:
@@ -126,20 +126,22 @@ def run(run: Run) -> None:
     (work / "results").write_text(json.dumps(results), encoding="utf-8")
 
 
-def _try(target: Mapping[str, Any], cluster: str, stack: str, witness: str, work: Path) -> Result:
+def _try(
+    target: Mapping[str, Any], cluster: str, stack: str, witness: str, work: Path
+) -> TrialResult:
     name = _file_name(cluster, stack)
     original, copy = work / "original", work / name
     original.write_bytes(_CONTENT)
     try:
         store = open_store(target)
         if witness not in store.files() and target["kind"] == "directory":
-            return Result(
+            return TrialResult(
                 f"the sandbox of the backup service hides {store.where}; use another directory, or"
                 " remove the drop-in that hides it"
             )
         store.put(name, original)
     except StoreError as error:
-        return Result(str(error))
+        return TrialResult(str(error))
     problem = ""
     try:
         store.get(name, copy)
@@ -152,11 +154,11 @@ def _try(target: Mapping[str, Any], cluster: str, stack: str, witness: str, work
             store.remove(name)
     except StoreError as error:
         if not is_pruned(target):
-            return Result(problem)
+            return TrialResult(problem)
         if target["kind"] != "s3":
-            return Result(problem or not_pruned(error))
-        return Result(problem, not_pruned(error))
-    return Result(
+            return TrialResult(problem or not_pruned(error))
+        return TrialResult(problem, not_pruned(error))
+    return TrialResult(
         problem, Target("", cluster, store, stack).clean_up() if is_pruned(target) else ""
     )
 

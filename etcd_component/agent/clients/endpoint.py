@@ -6,7 +6,7 @@ import time
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.waits import attempts
@@ -25,7 +25,7 @@ _ELECTION_SECONDS = 4.0
 
 def run(run: Run) -> None:
     """Print an `Endpoint`. Raises Refusal."""
-    instance, client = Instance.load(run.paths), Client(run.paths.pki)
+    instance, client = Instance.load(run.paths), EtcdClient(run.paths.pki)
     members = [each for each in client.members_or_none(instance.peer_url) or () if each.started]
     healthy = for_each(lambda member: _serves(client, member.client_url), members)
     serving = tuple(each.name for each, serves in zip(members, healthy) if serves)
@@ -45,12 +45,12 @@ def age(state: NodeState, now: float) -> int:
     return max(int(now - since), 0)
 
 
-def _serves(client: Client, url: str) -> bool:
+def _serves(client: EtcdClient, url: str) -> bool:
     answers = (_health(client, url, "?exclude=NOSPACE") for _ in attempts(_ELECTION_SECONDS))
     return any(each.get("health") == "true" for each in answers)
 
 
-def _health(client: Client, url: str, query: str = "") -> dict[str, Any]:
+def _health(client: EtcdClient, url: str, query: str = "") -> dict[str, Any]:
     try:
         answer = client.connection(url).get_json(f"/health{query}", SHORT)
     except ApiError:

@@ -7,7 +7,7 @@ import time
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io.output import print_json
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.shared.patroni.scope import Reading
+    from etcd_component.shared.patroni.scope import ScopesReading
 
 _PAUSE = 1.0
 
@@ -30,7 +30,7 @@ def run(run: Run) -> None:
     """
     line, _, logins = run.stdin.partition("\n")
     request = json.loads(line)
-    session = Session(Client(run.paths.pki), Credentials(logins), run.waits)
+    session = Session(EtcdClient(run.paths.pki), Credentials(logins), run.waits)
     session.choose([Instance.load(run.paths).client_url])
     reading, renewing = await_renewals(
         lambda: reader.read(session.call, request["hints"]), request["seconds"]
@@ -39,8 +39,8 @@ def run(run: Run) -> None:
 
 
 def await_renewals(
-    read: Callable[[], Reading], seconds: Mapping[str, float]
-) -> tuple[Reading, set[str]]:
+    read: Callable[[], ScopesReading], seconds: Mapping[str, float]
+) -> tuple[ScopesReading, set[str]]:
     """Wait for each prefix at most its seconds. Return the last reading, and those that renewed."""
     first = last = read()
     began = time.monotonic()

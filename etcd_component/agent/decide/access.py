@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from etcd_component.etcd_api.members import Member
-    from etcd_component.shared.access.permissions import Permission
+    from etcd_component.shared.access.permissions import RangePermission
 
 ROOT = "root"
 """The built-in user and role."""
 
 
 @dataclass(frozen=True)
-class Step:
+class AccessStep:
     """A call as root, and a description of the change."""
 
     method: str
@@ -34,8 +34,8 @@ class Step:
 
 
 def role_steps(
-    name: str, desired: Sequence[Permission], present: Sequence[Permission] | None
-) -> list[Step]:
+    name: str, desired: Sequence[RangePermission], present: Sequence[RangePermission] | None
+) -> list[AccessStep]:
     """The steps that give a role exactly the declared permissions.
 
     `present` is None if the role does not exist. New permissions are granted before old ones are
@@ -43,41 +43,43 @@ def role_steps(
     """
     steps = []
     if present is None:
-        steps.append(Step("auth/role/add", {"name": name}, "created", AlreadyExists))
+        steps.append(AccessStep("auth/role/add", {"name": name}, "created", AlreadyExists))
     have = present or ()
     for permission in desired:
         if permission not in have:
             body = {"name": name, "perm": permission.as_json()}
-            steps.append(Step("auth/role/grant", body, f"{permission} granted"))
+            steps.append(AccessStep("auth/role/grant", body, f"{permission} granted"))
     kept = {permission.span for permission in desired}
     for permission in have:
         if permission.span not in kept:
             body = {"role": name, **permission.span_as_json()}
             change = f"{permission.described_span} revoked"
-            steps.append(Step("auth/role/revoke", body, change, NotGranted))
+            steps.append(AccessStep("auth/role/revoke", body, change, NotGranted))
     return steps
 
 
-def user_steps(name: str, desired: Sequence[str], present: Sequence[str]) -> list[Step]:
+def user_steps(name: str, desired: Sequence[str], present: Sequence[str]) -> list[AccessStep]:
     """The steps that give a user exactly the declared roles; new roles are granted first."""
     grants = [
-        Step("auth/user/grant", {"user": name, "role": role}, f"role {role} granted")
+        AccessStep("auth/user/grant", {"user": name, "role": role}, f"role {role} granted")
         for role in besides(desired, present)
     ]
     return grants + [
-        Step("auth/user/revoke", {"name": name, "role": role}, f"role {role} revoked", NotGranted)
+        AccessStep(
+            "auth/user/revoke", {"name": name, "role": role}, f"role {role} revoked", NotGranted
+        )
         for role in besides(present, desired)
     ]
 
 
-def drop_user(name: str) -> Step:
+def drop_user(name: str) -> AccessStep:
     """The step that deletes a user."""
-    return Step("auth/user/delete", {"name": name}, "removed", NotFound)
+    return AccessStep("auth/user/delete", {"name": name}, "removed", NotFound)
 
 
-def drop_role(name: str) -> Step:
+def drop_role(name: str) -> AccessStep:
     """The step that deletes a role, which also revokes it from its users."""
-    return Step("auth/role/delete", {"role": name}, "removed", NotFound)
+    return AccessStep("auth/role/delete", {"role": name}, "removed", NotFound)
 
 
 def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:

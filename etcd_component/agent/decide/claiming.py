@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import overlap
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
@@ -85,7 +85,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
         fix = Remedy(
             "raise {repair} on {where} and run {up} to install it again",
             where=where,
-            repair=Edit("etcd_repair", Change.RAISE),
+            repair=Edit("etcd_repair", EditKind.RAISE),
             up=UP,
         )
     elif held.is_of_another(owner):
@@ -107,7 +107,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
 # ---- may a machine be claimed
 
 
-class Use(Enum):
+class MachineUse(Enum):
     """What a machine is used for, as an instance that wants it sees it."""
 
     FREE = auto()
@@ -122,7 +122,7 @@ class Use(Enum):
     """It may still matter."""
 
 
-def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
+def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineUse | MachineFinding:
     """Whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
@@ -132,13 +132,13 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
     are removed; or a finding if another instance uses the machine.
     """
     if not held.name:
-        return Use.FREE
+        return MachineUse.FREE
     removal = (
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
     troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
     if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
-        return Finding(
+        return MachineFinding(
             f"{held.name} belongs to another stack (or the state of this one was lost)",
             ruling.named(
                 Remedy(
@@ -149,32 +149,34 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
             ),
         )
     if held.name == name:
-        return Use.OURS
-    if owner and occupant in {Use.NEVER_JOINED, Use.REMOVED}:
+        return MachineUse.OURS
+    if owner and occupant in {MachineUse.NEVER_JOINED, MachineUse.REMOVED}:
         return occupant
     fix = Remedy(
         "restore {seq} on its {host}; to replace {name}, delete its {line}, run `pulumi up`,"
         " then add this machine with its new {etcd_seq}",
-        seq=Edit("etcd_seq", Change.REVERT, held.name),
+        seq=Edit("etcd_seq", EditKind.REVERT, held.name),
         name=held.name,
     )
-    if occupant != Use.TAKES_PART:
+    if occupant != MachineUse.TAKES_PART:
         fix += (
             f". If the cluster has removed it for good, run {removal} here, then `pulumi up` again"
         )
     problem = f"this machine holds {held.name} of cluster {held.cluster}, not {name}"
-    return Finding(problem, fix)
+    return MachineFinding(problem, fix)
 
 
 def another_directory(instance: str = "") -> Remedy:
     """The fix for a data directory that cannot be used."""
-    return Remedy("set {data} to another directory", data=Edit("etcd_data", Change.SET, instance))
+    return Remedy("set {data} to another directory", data=Edit("etcd_data", EditKind.SET, instance))
 
 
-def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) -> list[Finding]:
+def port_conflicts(
+    other: str, claimed: Iterable[int], ports: Container[int]
+) -> list[MachineFinding]:
     """The ports that the instance `other` has already claimed."""
     return [
-        Finding(
+        MachineFinding(
             f"the port {port} is claimed by {other} on this machine",
             by_hand(Action.OTHER, Text("choose another port in the {inventory}")),
         )
@@ -183,10 +185,10 @@ def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) ->
     ]
 
 
-def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[Finding]:
+def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[MachineFinding]:
     """The same for its data directory. If its claim does not record one, none conflicts."""
     if claimed and overlap(real, claimed):
-        yield Finding(
+        yield MachineFinding(
             f"the data directory of {other} is {claimed}, which cannot be shared with {data}",
             another_directory(),
         )
@@ -195,10 +197,12 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[F
 # ---- whose data is in a directory
 
 
-def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: str) -> Finding:
+def foreign_data(
+    record: dict[str, str], *, has_member: bool, real: str, owner: str
+) -> MachineFinding:
     """The finding for a data directory with files that are not this instance's."""
     if not has_member or not record.get("name"):
-        return Finding(
+        return MachineFinding(
             f"{real} is not empty and does not belong to this instance",
             by_hand(
                 Action.DECIDE,
@@ -210,7 +214,7 @@ def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: 
         whose += " of another stack (or one that was destroyed)"
     if record.get("left"):
         whose += ", which has left the cluster"
-    return Finding(
+    return MachineFinding(
         f"{real} holds the data of {whose}",
         by_hand(Action.OTHER, "move it away, or " + another_directory()),
     )

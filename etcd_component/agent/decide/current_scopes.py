@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Reading:
+class MemberReading:
     """What a stopped member has of Patroni. It has only a name if its data cannot be read."""
 
     name: str
@@ -34,20 +34,22 @@ class Reading:
     scopes: Scopes = field(default_factory=dict, repr=False)
     """A member also sends unproven ones, because only the seed knows the source."""
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
-    """The fields of a `Login` for each user that may write to a scope, or is held."""
+    """The fields of an `EtcdLogin` for each user that may write to a scope, or is held."""
 
 
 class Current(NamedTuple):
     """The reading to use."""
 
-    reading: Reading
+    reading: MemberReading
     is_confirmed: bool
     """Whether most voters were read, so that no committed write can have been missed."""
     doubtful: tuple[str, ...]
     """The keys that were taken out: a WAL or a side of a split brain may have a newer value."""
 
 
-def choose(readings: Sequence[Reading], expected: int, source_revision: int) -> Current | None:
+def choose(
+    readings: Sequence[MemberReading], expected: int, source_revision: int
+) -> Current | None:
     """The newest data; None if there is none, or reason to believe that it is outdated.
 
     `expected` is the number of members that should have sent a reading.
@@ -73,12 +75,12 @@ def choose(readings: Sequence[Reading], expected: int, source_revision: int) -> 
     return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
 
 
-def _listed_by(reading: Reading, readings: Sequence[Reading]) -> list[Reading]:
+def _listed_by(reading: MemberReading, readings: Sequence[MemberReading]) -> list[MemberReading]:
     listed = {*reading.voters, *reading.learners}
     return [each for each in readings if each is reading or each.member in listed]
 
 
-def _since_last_restore(readings: Sequence[Reading]) -> list[Reading]:
+def _since_last_restore(readings: Sequence[MemberReading]) -> list[MemberReading]:
     """Without the members of a cluster that an earlier restore has replaced."""
     last = max((each.restored for each in readings), default=0)
     return [
@@ -88,7 +90,7 @@ def _since_last_restore(readings: Sequence[Reading]) -> list[Reading]:
     ]
 
 
-def _account(reading: Reading) -> sides.Account:
+def _account(reading: MemberReading) -> sides.Account:
     """A reading has no peer URLs, so the member IDs take their place."""
     members = tuple(
         Member(each, "", (str(each),), (), is_learner=each in reading.learners)
@@ -97,8 +99,8 @@ def _account(reading: Reading) -> sides.Account:
     return sides.Account(reading.name, str(reading.member), members=members)
 
 
-def _newest(side: Sequence[Reading]) -> Reading:
-    def rank(reading: Reading) -> tuple[int, ...]:
+def _newest(side: Sequence[MemberReading]) -> MemberReading:
+    def rank(reading: MemberReading) -> tuple[int, ...]:
         # Members differ at the same revision only if one is corrupt.
         same = sum((each.scopes, each.logins) == (reading.scopes, reading.logins) for each in side)
         return bool(reading.member), reading.revision, same, reading.index

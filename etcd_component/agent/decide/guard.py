@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
+from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
@@ -53,7 +53,7 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
                     " untaint` if the resource is tainted. To reinstall its files, raise {repair}"
                     " on its {host}",
                     up=UP,
-                    repair=Edit("etcd_repair", Change.RAISE, seen.name),
+                    repair=Edit("etcd_repair", EditKind.RAISE, seen.name),
                 ),
             )
         )

@@ -87,7 +87,7 @@ class Observed:
         return f"{self.name}={self.peer_url}" in self.founders.split(",")
 
 
-class Step(Enum):
+class JoinStep(Enum):
     """The decisions that have no arguments."""
 
     ASK_PEERS = auto()
@@ -130,25 +130,25 @@ class Join:
     peer: Peer
 
 
-Decision = Union[Refuse, Step, SetAside, Resume, Join]
+Decision = Union[Refuse, JoinStep, SetAside, Resume, Join]
 
 
 def decide(seen: Observed) -> Decision:
     """What an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
-        return Step.DISCARD_BLANK if seen.is_blank else _with_data(seen)
+        return JoinStep.DISCARD_BLANK if seen.is_blank else _with_data(seen)
     if seen.reports is None:
-        return Step.ASK_PEERS
+        return JoinStep.ASK_PEERS
     if seen.split:
         # The other members of its former side may be about to stop for their own rejoins.
-        return Step.WAIT if seen.has_copy and seen.may_wait else Refuse(seen.split)
+        return JoinStep.WAIT if seen.has_copy and seen.may_wait else Refuse(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])
     # The founders may be starting now, if this instance was declared together with them.
     if not _may_bootstrap(seen) and seen.may_wait:
-        return Step.WAIT
+        return JoinStep.WAIT
     reason = _objection_to_bootstrap(seen, seen.reports)
-    return Refuse(reason) if reason else Step.BOOTSTRAP
+    return Refuse(reason) if reason else JoinStep.BOOTSTRAP
 
 
 def _may_bootstrap(seen: Observed) -> bool:
@@ -159,13 +159,13 @@ def _may_bootstrap(seen: Observed) -> bool:
 
 def _with_data(seen: Observed) -> Decision:
     if seen.began_with_others and seen.objection is None:
-        return Step.ASK_FOUNDERS
+        return JoinStep.ASK_FOUNDERS
     if seen.began_with_others and not seen.objection:
-        return Step.DISCARD_ATTEMPT
+        return JoinStep.DISCARD_ATTEMPT
     is_known = seen.has_membership or seen.owns_data
     if seen.rejoin_is_requested and not seen.has_copy and is_known:
         if seen.verdict is None:
-            return Step.TRY_DATA
+            return JoinStep.TRY_DATA
         if seen.verdict:
             return SetAside(seen.verdict)
     if not is_known:
@@ -177,7 +177,7 @@ def _with_data(seen: Observed) -> Decision:
             )
         )
     if seen.restore_is_open:
-        return Step.GIVE_UP_RESTORE
+        return JoinStep.GIVE_UP_RESTORE
     return Resume(restore_membership=not seen.has_membership)
 
 

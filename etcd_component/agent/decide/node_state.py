@@ -13,7 +13,7 @@ from etcd_component.shared.operations.operations import Operation
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
     from etcd_component.shared.members.peer import Peer
 
 NEW, EXISTING = "new", "existing"
@@ -175,7 +175,7 @@ class NodeState:
     """Those that the stack remembers, which this node may never have seen."""
 
     # ---- adoptions
-    adoption_record: Adoption | None = None
+    adoption_record: NodeAdoption | None = None
     """None also if it is damaged, so decisions use `adoption`."""
     adoption_fault: str = ""
     """Why the record cannot be read; empty if it can, or if there is none."""
@@ -262,7 +262,7 @@ class NodeState:
         return bool(self.adoption_record or self.adoption_fault)
 
     @property
-    def adoption(self) -> Adoption | None:
+    def adoption(self) -> NodeAdoption | None:
         """The record; None if the member was not adopted. Raises Refusal if it is damaged."""
         if self.adoption_fault:
             refuse(self.adoption_fault)

@@ -33,7 +33,7 @@ class Flag(NamedTuple):
         return self.switches % 2 == 1
 
 
-class Reading(NamedTuple):
+class FlagsReading(NamedTuple):
     """The flags on one voter. Times are those of the reader's monotonic clock."""
 
     url: str
@@ -55,7 +55,7 @@ class Rivals:
         self._own = own
         self._seen: dict[str, dict[tuple[str, Flag], float]] = {}
 
-    def alive(self, reading: Reading) -> list[str]:
+    def alive(self, reading: FlagsReading) -> list[str]:
         """The other holders whose flags are raised in this reading, and have not expired."""
         before = self._seen.get(reading.url, {})
         seen = self._seen[reading.url] = {

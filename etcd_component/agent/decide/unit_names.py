@@ -10,13 +10,13 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from etcd_component.advice.remedy import Command, Remedy
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 _ADMINISTRATORS = "/etc/systemd/system/"
 _VENDORS = ("/lib/systemd/", "/usr/lib/systemd/")
 
 
-class Use(Enum):
+class NameUse(Enum):
     """What somebody else does with a name."""
 
     NONE = auto()
@@ -40,14 +40,14 @@ class LoadedUnit:
     """Whether it runs something that is not ours. It may do so behind a file of ours."""
 
     @property
-    def use(self) -> Use:
+    def use(self) -> NameUse:
         """What somebody else does with the name."""
         if self.runs or self.alias_of:
-            return Use.TAKEN
+            return NameUse.TAKEN
         if not self.file:
-            return Use.NONE
+            return NameUse.NONE
         is_dormant = self.is_of_a_package and self.enablement == "disabled"
-        return Use.DORMANT if is_dormant else Use.TAKEN
+        return NameUse.DORMANT if is_dormant else NameUse.TAKEN
 
     @property
     def is_of_a_package(self) -> bool:
@@ -55,7 +55,7 @@ class LoadedUnit:
         return self.file.startswith(_VENDORS)
 
 
-def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
+def conflict(unit: LoadedUnit, otherwise: str) -> MachineFinding:
     """The finding for a name that is not free. `otherwise` is the fix that keeps that unit."""
     if unit.alias_of:
         problem = f"{unit.name} is an alias of {unit.alias_of}, which was not created by etcd-node"
@@ -68,7 +68,7 @@ def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
         otherwise=otherwise,
         free=Command(command_that_frees(unit)),
     )
-    return Finding(problem, fix)
+    return MachineFinding(problem, fix)
 
 
 def command_that_frees(unit: LoadedUnit) -> str:

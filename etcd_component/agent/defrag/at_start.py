@@ -20,7 +20,7 @@ from etcd_component.shared.operations.operations import Operation, Situation
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
 
@@ -58,7 +58,7 @@ def _ruling(state: NodeState) -> table.Ruling:
     return table.decide(situation, Operation.DEFRAG_BY_RESTART)
 
 
-def restart(instance: Instance, client: Client, seconds: float) -> None:
+def restart(instance: Instance, client: EtcdClient, seconds: float) -> None:
     """Restart the member with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
     state = node_state.read(paths)

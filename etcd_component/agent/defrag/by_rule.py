@@ -7,14 +7,14 @@ import json
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.defrag import at_start
-from etcd_component.agent.defrag.job import Job
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.job import DefragJob
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.defrag.waiting import FIX, Postponed
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member import space, start
 from etcd_component.agent.runtime import node_state
@@ -27,7 +27,7 @@ from etcd_component.shared.space import defrag as decide
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.shared.space.defrag import Rule, Situation
+    from etcd_component.shared.space.defrag import DefragSituation, Rule
 
 
 def run(run: Run) -> None:
@@ -38,7 +38,7 @@ def run(run: Run) -> None:
     if not _holds(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")
         return
-    record = Record.load(paths)
+    record = DefragRecord.load(paths)
     failures, record.failures = record.failures, 0
     try:
         _apply(run, record, backs_up=backs_up)
@@ -65,7 +65,7 @@ def _holds(run: Run, lock: str, seconds: float) -> bool:
     return True
 
 
-def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
+def _apply(run: Run, record: DefragRecord, *, backs_up: bool) -> None:
     paths = run.paths
     instance, settings = Instance.load(paths), DefragSettings.load(paths)
     at_start.clean_up(paths)
@@ -74,7 +74,7 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
         return
     credentials = Credentials(json.dumps({"name": "root"}))
     credentials.root = [dict(settings.login)]
-    job = Job(instance, Session(Client(paths.pki), credentials, run.waits), record)
+    job = DefragJob(instance, Session(EtcdClient(paths.pki), credentials, run.waits), record)
     situation = _observe(job, settings.rule)
     if situation.has_alarm:
         _log_in(job)
@@ -94,10 +94,10 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     record.advice = ""
 
 
-def _observe(job: Job, rule: Rule) -> Situation:
+def _observe(job: DefragJob, rule: Rule) -> DefragSituation:
     """It needs no login, which would cost every member a password check each minute."""
     has_alarm, now = space.has_alarm(job.client, job.own.client_url), time.time()
-    return decide.Situation(
+    return decide.DefragSituation(
         job.look(),
         has_alarm=has_alarm,
         is_alone=job.own.is_voter and sum(member.is_voter for member in job.members) == 1,
@@ -107,7 +107,7 @@ def _observe(job: Job, rule: Rule) -> Situation:
     )
 
 
-def _log_in(job: Job) -> None:
+def _log_in(job: DefragJob) -> None:
     """Raises Refusal. The session's own message is about root's password."""
     try:
         job.log_in()
@@ -123,7 +123,7 @@ def _log_in(job: Job) -> None:
                     user=login["name"],
                     fix=Remedy(
                         "Raise {repair} on all {hosts} and run {up}",
-                        repair=Edit("etcd_repair", Change.RAISE),
+                        repair=Edit("etcd_repair", EditKind.RAISE),
                         up=UP,
                     ),
                 )
@@ -140,7 +140,7 @@ def _log_in(job: Job) -> None:
         job.log_in()
 
 
-def _defragment(job: Job, settings: DefragSettings, situation: Situation) -> None:
+def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSituation) -> None:
     name, waits, rule = job.instance.name, job.session.waits, settings.rule
 
     def check() -> None:
@@ -164,7 +164,7 @@ def _defragment(job: Job, settings: DefragSettings, situation: Situation) -> Non
     job.defragment(revision, waits.gate, check, by_restart=settings.by_restart)
 
 
-def _update(job: Job) -> decide.Update:
+def _update(job: DefragJob) -> decide.Update:
     paths, ages, quotas = job.instance.paths, [], set()
     for member, seen in zip(job.members, job.look_at_all()):
         if not seen.error:

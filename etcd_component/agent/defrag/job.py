@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.defrag.record import Record
+    from etcd_component.agent.defrag.record import DefragRecord
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
@@ -40,10 +40,10 @@ _SECONDS = 3000
 """For a compaction, and for a defragmentation."""
 
 
-class Job:
+class DefragJob:
     """The work of one run."""
 
-    def __init__(self, instance: Instance, session: Session, record: Record) -> None:
+    def __init__(self, instance: Instance, session: Session, record: DefragRecord) -> None:
         """Reads the member list, and does not log in yet. Raises Refusal if etcd is down."""
         self.instance, self.session, self.record = instance, session, record
         self.client = session.client

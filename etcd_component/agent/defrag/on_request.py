@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.defrag import at_start, waiting
-from etcd_component.agent.defrag.job import Job
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.job import DefragJob
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import space as member_space
 from etcd_component.agent.runtime.instance import Instance
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import DefragOptions
 
 
-def _job(run: Run) -> Job:
-    return Job(Instance.load(run.paths), Session.of(run), Record.load(run.paths))
+def _job(run: Run) -> DefragJob:
+    return DefragJob(Instance.load(run.paths), Session.of(run), DefragRecord.load(run.paths))
 
 
 def space(run: Run) -> None:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class Record:
+class DefragRecord:
     """Times are seconds since 1970, 0: never."""
 
     last: Attempt = field(default_factory=Attempt)
@@ -38,7 +38,7 @@ class Record:
     """How many runs the leader has skipped for its followers."""
 
     @classmethod
-    def load(cls, paths: Paths) -> Record:
+    def load(cls, paths: Paths) -> DefragRecord:
         """An empty one where there is none, or where it cannot be read."""
         try:
             document = json.loads(files.read_text(paths.defrag_record))

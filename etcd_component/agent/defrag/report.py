@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import UNITS
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def lines(paths: Paths, now: float) -> Iterator[str]:
     """A line if the node has the timer; `now` in seconds since 1970."""
     if paths.defrag_settings.exists():
-        record = Record.load(paths)
+        record = DefragRecord.load(paths)
         age, reclaimed = how_old(now - record.finished, "ago"), described_size(record.reclaimed)
         last = f"{age}, {reclaimed} reclaimed" if record.finished else "none yet"
         yield f"{last}; {record.error}" if record.error else last
@@ -34,7 +34,7 @@ def facts(paths: Paths) -> tuple[DefragFacts, ...]:
     """Empty without settings."""
     if not paths.defrag_settings.exists():
         return ()
-    record, timer = Record.load(paths), systemd.show(f"{paths.defrag_unit}.timer")
+    record, timer = DefragRecord.load(paths), systemd.show(f"{paths.defrag_unit}.timer")
     has_service = files.has_content(UNITS / f"{paths.defrag_unit}.service")
     timer_facts = DefragFacts(
         rule=rule_in(files.read_text(paths.defrag_settings)),
@@ -52,7 +52,7 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     installed = int(files.modified(paths.defrag_settings))
     if not installed:
         return
-    record = Record.load(paths)
+    record = DefragRecord.load(paths)
     # New settings restart the wait, unless a wrong clock has dated them.
     checked = record.checked if is_ahead(installed, time.time()) else max(record.checked, installed)
     exposition.gauge("defrag_finished_timestamp_seconds", record.finished)

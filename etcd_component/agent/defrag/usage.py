@@ -12,7 +12,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import DEFRAG, UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -67,7 +67,7 @@ def advice(usage: Usage, own: ObservedMember) -> str:
     compact = "`etcd-cluster defrag --compact`"
     quota = Remedy(
         "raise {quota}, run {up} and then {defrag}",
-        quota=Edit("etcd_quota", Change.RAISE),
+        quota=Edit("etcd_quota", EditKind.RAISE),
         up=UP,
         defrag=DEFRAG,
     )

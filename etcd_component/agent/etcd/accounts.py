@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.restore import database_file, protobuf
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def password_hashes(database: Path) -> dict[str, bytes]:
     }
 
 
-def roles(database: Path) -> dict[str, tuple[Permission, ...]]:
+def roles(database: Path) -> dict[str, tuple[RangePermission, ...]]:
     """The permissions of each role. Raises Damaged, OSError."""
     return {
         _name(role): tuple(map(_permission, _all(role, _PERMISSIONS)))
@@ -42,12 +42,12 @@ def roles(database: Path) -> dict[str, tuple[Permission, ...]]:
     }
 
 
-def _permission(message: bytes) -> Permission:
+def _permission(message: bytes) -> RangePermission:
     fields = protobuf.leading_fields(_bytes(message))
     if fields.get(_ACCESS, 0) not in range(len(_ACCESSES)):
         raise database_file.Damaged("it has a permission of an unknown kind")
     key, end = (_text(fields.get(number, b"")) for number in (_KEY, _END))
-    return Permission(_ACCESSES[fields.get(_ACCESS, 0)], key, end)
+    return RangePermission(_ACCESSES[fields.get(_ACCESS, 0)], key, end)
 
 
 def _name(message: bytes) -> str:

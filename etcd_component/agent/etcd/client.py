@@ -10,7 +10,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
@@ -40,7 +40,7 @@ from etcd_component.etcd_api.members import (
 from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.io import files
-from etcd_component.shared.members.divergence import History
+from etcd_component.shared.members.divergence import DataHistory
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ SHORT = 3.0
 """Timeout in seconds for members that may be down."""
 
 
-class Client:
+class EtcdClient:
     """Connections to members, reused during the run."""
 
     def __init__(self, pki: Path, seconds: float = ANSWER_SECONDS) -> None:
@@ -98,7 +98,7 @@ class Client:
                     strerror=error.strerror or error,
                     fix=Remedy(
                         "raise {repair} on its {host} to restore it",
-                        repair=Edit("etcd_repair", Change.RAISE),
+                        repair=Edit("etcd_repair", EditKind.RAISE),
                     ),
                 )
             ) from None
@@ -128,7 +128,9 @@ class Client:
         except ApiError:
             return None
 
-    def history(self, peer_url: str, revision: int = 0, seconds: float | None = None) -> History:
+    def history(
+        self, peer_url: str, revision: int = 0, seconds: float | None = None
+    ) -> DataHistory:
         """A member's newest revision, and the checksum of its data; empty if it does not answer.
 
         The checksum is up to `revision` unless that is 0, and takes a while for a large database.
@@ -138,9 +140,9 @@ class Client:
             connection, body = self.connection(peer_url), {"revision": revision}
             answer = connection.get_json("/members/hashkv", seconds or self._seconds, body)
             newest, checksum = int(answer["header"]["revision"]), int(answer.get("hash", 0))
-            return History(None, newest, int(answer.get("compact_revision", 0)), checksum)
+            return DataHistory(None, newest, int(answer.get("compact_revision", 0)), checksum)
         except (ApiError, KeyError, TypeError, ValueError):
-            return History()
+            return DataHistory()
 
     def versions(self, url: str, seconds: float = SHORT) -> Versions:
         """The answer of `/version`, which both ports serve. Raises ApiError."""
@@ -218,7 +220,7 @@ def _is_rejected(url: str) -> bool:
     return any(each.outcome in {links.REJECTED, links.DROPPED} for each in tries)
 
 
-def advance_log(client: Client, voter_url: str, seconds: float) -> None:
+def advance_log(client: EtcdClient, voter_url: str, seconds: float) -> None:
     """Have a cluster write one entry to its Raft log, if it can.
 
     `auth/status` changes nothing, but goes through the log, also if it is then refused for the lack

@@ -12,11 +12,11 @@ import re
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.turn import Flag, Reading
+from etcd_component.agent.decide.turn import Flag, FlagsReading
 from etcd_component.agent.etcd.client import SHORT
 
 if TYPE_CHECKING:
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
 
 _PREFIX = "etcd-node-turn"
 _SERIES = (
@@ -25,28 +25,28 @@ _SERIES = (
 )
 
 
-def read(client: Client, url: str) -> Reading:
+def read(client: EtcdClient, url: str) -> FlagsReading:
     """The flags on the voter at a client URL. Raises ApiError."""
     asked = time.monotonic()
     flags: dict[str, Flag] = {}
     for holder, counter, value in re.findall(_SERIES, client.text(url, "/metrics", SHORT)):
         flags[holder] = flags.get(holder, Flag())._replace(**{counter: int(float(value))})
-    return Reading(url, flags, asked, time.monotonic())
+    return FlagsReading(url, flags, asked, time.monotonic())
 
 
-def raise_or_renew(client: Client, before: Reading, holder: str) -> Reading:
+def raise_or_renew(client: EtcdClient, before: FlagsReading, holder: str) -> FlagsReading:
     """The flags of the voter afterwards. `before` was read just now. Raises ApiError."""
     _count(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
     return read(client, before.url)
 
 
-def lower(client: Client, before: Reading, holder: str) -> None:
+def lower(client: EtcdClient, before: FlagsReading, holder: str) -> None:
     """Lower a flag, if it is raised. `before` was read just now. Raises ApiError."""
     if before.shows(holder):
         _count(client, before.url, holder, "switches")
 
 
-def _count(client: Client, url: str, holder: str, counter: str) -> None:
+def _count(client: EtcdClient, url: str, holder: str, counter: str) -> None:
     """A stream without a message touches no lease, and counts as no failed request."""
     name = {"Grpc-Metadata-Client-Api-Version": f"{_PREFIX}/{holder}/{counter}"}
     client.connection(url).post("/v3/lease/keepalive", name, SHORT)

@@ -13,7 +13,7 @@ from etcd_component.shared.io.output import doing, refuse
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.shared.members.gate import Pass
 
@@ -58,7 +58,7 @@ def hand_over(session: Session, leader_url: str, successor: int) -> None:
         raise
 
 
-def let_followers_stop(client: Client, url: str, seconds: float) -> None:
+def let_followers_stop(client: EtcdClient, url: str, seconds: float) -> None:
     """Wait while the member at `url` leads and is connected to another, for at most `seconds`.
 
     A stopping leader offers the leadership to a connected voter. If that one stops too, the leader

@@ -16,7 +16,7 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
     may_pass,
 )
-from etcd_component.shared.diagnosis.symptom import Scope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import being_done, doing, refuse, refusing, say
 from etcd_component.shared.members import moving
 
@@ -120,7 +120,7 @@ def refuse_without_absent(session: Session, instance: Instance, error: ApiError)
                 "Start them, or declare them lost with {etcd_lost}, and run `pulumi up` again. No"
                 " changes were made"
             ),
-            scope=Scope.NETWORK,
+            scope=CauseScope.NETWORK,
         )
 
 

@@ -16,7 +16,7 @@ from etcd_component.shared.observation.member import ObservedMember
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.etcd_api.members import Member
 
@@ -24,14 +24,14 @@ _HEALTH_SECONDS = 5.0
 _NEVER_STARTED = "it never started"
 
 
-def version(client: Client, member: Member) -> ObservedMember:
+def version(client: EtcdClient, member: Member) -> ObservedMember:
     """A member's versions, from its peer port, which answers before it serves clients."""
     seen = replace(ObservedMember.of(member), address=member.peer_url)
     versions = client.versions_or_none(member.peer_url)
     return seen.with_versions(versions) if versions else replace(seen, error="no answer")
 
 
-def health(client: Client, member: Member) -> ObservedMember:
+def health(client: EtcdClient, member: Member) -> ObservedMember:
     """A member's versions and its health, for which all alarms but NOSPACE count."""
     seen = version(client, member)
     if seen.error:
@@ -49,7 +49,7 @@ def health(client: Client, member: Member) -> ObservedMember:
     return replace(seen, healthy=healthy, reason=reason)
 
 
-def metrics(client: Client, member: Member) -> ObservedMember:
+def metrics(client: EtcdClient, member: Member) -> ObservedMember:
     """A member's database, from its metrics, which it serves even while it defragments."""
     unknown = ObservedMember.of(member)
     if not member.started:
@@ -63,7 +63,7 @@ def metrics(client: Client, member: Member) -> ObservedMember:
     return seen
 
 
-def metrics_of_all(client: Client, members: Sequence[Member]) -> list[ObservedMember]:
+def metrics_of_all(client: EtcdClient, members: Sequence[Member]) -> list[ObservedMember]:
     """The same for each member, in their order."""
     return for_each(lambda member: metrics(client, member), members)
 
@@ -83,7 +83,7 @@ def status(session: Session, member: Member) -> ObservedMember:
     return replace(seen, healthy=is_ready, quota=quota(client, member))
 
 
-def remaining(client: Client, members: Sequence[Member], gone: Member) -> list[ObservedMember]:
+def remaining(client: EtcdClient, members: Sequence[Member], gone: Member) -> list[ObservedMember]:
     """The readiness of the voters except `gone`.
 
     The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
@@ -97,14 +97,14 @@ def remaining(client: Client, members: Sequence[Member], gone: Member) -> list[O
     return [look(each) for each in members if each.is_voter and each.id != gone.id]
 
 
-def quota(client: Client, member: Member) -> int:
+def quota(client: EtcdClient, member: Member) -> int:
     """The quota of a member's process in bytes; 0 if it is unknown."""
     if not member.started:
         return 0
     return int(client.metric(member.client_url, "etcd_server_quota_backend_bytes") or 0)
 
 
-def clock_of(client: Client, member: Member) -> int:
+def clock_of(client: EtcdClient, member: Member) -> int:
     """A member's clock, in whole seconds since 1970. Raises ApiError."""
     _, date = client.connection(member.client_url).get_with_header("/version", "Date", SHORT)
     if (parsed := parsedate(date)) is None:

@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
     from etcd_component.shared.members.peer import Peer
 
 
-def observe(client: Client, peers: Iterable[Peer]) -> PeerReports:
+def observe(client: EtcdClient, peers: Iterable[Peer]) -> PeerReports:
     """Query the peers one after the other; one that is down takes two or three seconds."""
     reports = []
     for peer in peers:
@@ -31,7 +31,7 @@ def observe(client: Client, peers: Iterable[Peer]) -> PeerReports:
     return PeerReports(tuple(reports))
 
 
-def is_unknown_to_peers(client: Client, instance: Instance, named: str = "") -> bool:
+def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "") -> bool:
     """Whether its cluster has removed it: every peer that answers, at least one, confirms it.
 
     `named` are peers in addition to the known ones. A removed member stops or fails once it learns
@@ -50,7 +50,7 @@ def is_unknown_to_peers(client: Client, instance: Instance, named: str = "") -> 
     return confirmed
 
 
-def is_listed_by_peers(client: Client, instance: Instance, named: str = "") -> bool:
+def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") -> bool:
     """Whether a peer in a formed cluster has it as a member that has started.
 
     `named` are peers in addition to the known ones.
@@ -60,7 +60,9 @@ def is_listed_by_peers(client: Client, instance: Instance, named: str = "") -> b
     return any(own is not None and own.started for own in entries)
 
 
-def stage_in_cluster(instance: Instance, state: NodeState, client: Client, unit: UnitState) -> str:
+def stage_in_cluster(
+    instance: Instance, state: NodeState, client: EtcdClient, unit: UnitState
+) -> str:
     """The state of its membership. If etcd is down, its peers are queried too."""
     stage = state.stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or unit.is_active or client.fault():

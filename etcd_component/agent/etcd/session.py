@@ -8,7 +8,7 @@ import time
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.system.waits import Waits, attempts
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -73,7 +73,7 @@ class Credentials:
 class Session:
     """Calls as root. Members may need different tokens while token settings are rolled out."""
 
-    def __init__(self, client: Client, credentials: Credentials, waits: Waits) -> None:
+    def __init__(self, client: EtcdClient, credentials: Credentials, waits: Waits) -> None:
         """Sends no requests yet; call `choose` first."""
         self.client = client
         self.credentials = credentials
@@ -91,7 +91,7 @@ class Session:
     @classmethod
     def of(cls, run: Run) -> Session:
         """With this machine's certificate and the logins on standard input. Raises Refusal."""
-        return cls(Client(run.paths.pki), Credentials(run.stdin), run.waits)
+        return cls(EtcdClient(run.paths.pki), Credentials(run.stdin), run.waits)
 
     def log_in(self, url: str) -> None:
         """Use only this member. Raises ApiError, or Refusal if it rejects both passwords."""

@@ -28,7 +28,7 @@ _COMPLAINT = 300
 
 
 @dataclass(frozen=True)
-class Contents:
+class SnapshotContents:
     """The output of `etcdutl snapshot status`."""
 
     revision: int
@@ -67,12 +67,12 @@ def receive(
     return received > _DIGEST and digest.digest() == tail
 
 
-def inspect(utility: Path, file: Path) -> Contents | str:
+def inspect(utility: Path, file: Path) -> SnapshotContents | str:
     """The contents of a snapshot, or the error as text if etcdutl cannot read it."""
     done = run(str(utility), "snapshot", "status", str(file), "-w", "json")
     try:
         result = json.loads(done.out) if done.ok else {}
-        return Contents(
+        return SnapshotContents(
             result["revision"],
             result["totalKey"],
             result["totalSize"],

@@ -15,14 +15,14 @@ from etcd_component.shared.observation.member import ObservedMember
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
 _PAUSE = 0.1
 
 
-def survey_members(instance: Instance, client: Client, peers: str = "") -> Survey:
+def survey_members(instance: Instance, client: EtcdClient, peers: str = "") -> Survey:
     """Query all members of the first available member list.
 
     `peers` are members that the command line names.
@@ -40,7 +40,7 @@ def survey_members(instance: Instance, client: Client, peers: str = "") -> Surve
 
 
 def await_survey(
-    instance: Instance, client: Client, seconds: float, peers: str = "", version: str = ""
+    instance: Instance, client: EtcdClient, seconds: float, peers: str = "", version: str = ""
 ) -> tuple[Survey, str]:
     """Query all members until they are healthy, for `seconds`. Returns the last problem, if any.
 
@@ -55,7 +55,7 @@ def await_survey(
 
 
 def ask_voters(
-    client: Client, members: Sequence[Member], besides: Sequence[str]
+    client: EtcdClient, members: Sequence[Member], besides: Sequence[str]
 ) -> list[ObservedMember]:
     """The versions of the voters, except those with one of the peer URLs in `besides`."""
     voters = [member for member in members if member.is_voter and not member.is_at(besides)]

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.lineage import Lineage, later_restore
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import callers, record
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import systemd
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 class Poll:
     """Queries peers in parallel. One that hangs, even in the resolver, holds up no other."""
 
-    def __init__(self, client: Client, seconds: float = SHORT) -> None:
+    def __init__(self, client: EtcdClient, seconds: float = SHORT) -> None:
         """`seconds` is the limit for all peers together."""
         self.client = client
         self._seconds = seconds
@@ -114,4 +114,4 @@ def enforce(instance: Instance, poll: Poll) -> None:
 
 def before_start(instance: Instance) -> None:
     """Cancel the start of a member whose cluster was replaced."""
-    enforce(instance, Poll(Client(instance.paths.pki)))
+    enforce(instance, Poll(EtcdClient(instance.paths.pki)))

@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import check
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
@@ -31,7 +31,7 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
         return
     used = state.rejoin_done
     rejoins = options.rejoin > used
-    poll = check.Poll(Client(paths.pki))
+    poll = check.Poll(EtcdClient(paths.pki))
     replaced = check.look(instance, poll)
     missed_earlier = replaced is not None and replaced.number < options.restored
     if state.is_stopped_for_restore and not (rejoins or missed_earlier):
@@ -66,7 +66,7 @@ def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) 
 
 def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
     """Going on would record the restore as given up, which lifts the fence for good."""
-    client = Client(instance.paths.pki)
+    client = EtcdClient(instance.paths.pki)
     for peer in parse_peers(options.peers):
         if (state := client.probe(peer.url)).kind == UNREACHABLE:
             refuse(
@@ -93,7 +93,7 @@ def peers_to_join(instance: Instance, state: NodeState, named: str) -> list[Peer
     replaced = state.replaced
     if replaced is None:
         return peers
-    answers = check.Poll(Client(instance.paths.pki)).ask(peers)
+    answers = check.Poll(EtcdClient(instance.paths.pki)).ask(peers)
     return [
         peer
         for peer in peers

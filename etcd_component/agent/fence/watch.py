@@ -9,7 +9,7 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import check, record
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
@@ -28,7 +28,7 @@ def run(run: Run) -> None:
     paths = run.paths
     while True:
         certificates = files.link_target(paths.pki)
-        poll = check.Poll(Client(paths.pki))
+        poll = check.Poll(EtcdClient(paths.pki))
         while files.link_target(paths.pki) == certificates:
             instance = Instance.find(paths)
             if instance and instance.holds_member:

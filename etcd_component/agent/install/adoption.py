@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.install import copies
@@ -15,12 +15,12 @@ from etcd_component.agent.member import former_files, software, stack_takeover
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import process, systemd
 from etcd_component.shared.adoption import adoption
-from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
 from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.found import Wanted
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import CONFIGURATIONS, VERSIONS
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.adoption.found import Found
 
 
-def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
+def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
     """The running member that the claim adopts, and what stands against that. Raises Refusal.
 
     A member is examined again only if its inventory changes: the cluster need not be healthy for
@@ -52,7 +52,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
         if record.stage != CLAIMED:
             problem = f"{options.name} is being adopted with other settings than these"
             undo = Text("restore {etcd_adopt}, its ports and {etcd_data}")
-            return None, [Finding(problem, by_hand(Action.UNDO_EDIT, undo))]
+            return None, [MachineFinding(problem, by_hand(Action.UNDO_EDIT, undo))]
     former_files.require_own_directory(subject.paths)
     return _inspect(options, cluster_id, options.version or None)
 
@@ -65,7 +65,7 @@ def _cluster_id(text: str) -> int:
 
 def _inspect(
     options: PreflightOptions, cluster_id: int, version: str | None
-) -> tuple[Found | None, list[Finding]]:
+) -> tuple[Found | None, list[MachineFinding]]:
     doing("inspecting the running etcd")
     host = f"[{options.address}]" if ":" in options.address else options.address
     wanted = Wanted(
@@ -78,7 +78,7 @@ def _inspect(
         name=options.name,
     )
     found = adoption.choose(discover.members(), wanted)
-    if isinstance(found, Finding):
+    if isinstance(found, MachineFinding):
         return None, [found]
     return found, adoption.obstacles(found) or adoption.mismatches(found, wanted)
 
@@ -95,7 +95,7 @@ def begin(subject: Subject, found: Found) -> None:
     directories = [path for path in (CONFIGURATIONS, subject.real) if path.is_dir()]
     before = subject.state.adoption
     owners = {str(path): former_files.owner_of(path) for path in directories}
-    record = Adoption(
+    record = NodeAdoption(
         found.cluster_hex,
         origin=found.origin,
         unit=found.unit,
@@ -145,7 +145,7 @@ def copy_programs(state: NodeState, version: str) -> bool:
     return True
 
 
-def require_version(record: Adoption, version: str) -> None:
+def require_version(record: NodeAdoption, version: str) -> None:
     """Raises Refusal unless the member can go from the release that it ran to this one."""
     if not can_switch(record.version, version):
         refuse(
@@ -159,7 +159,7 @@ def require_version(record: Adoption, version: str) -> None:
         )
 
 
-def _program(record: Adoption, name: str) -> str:
+def _program(record: NodeAdoption, name: str) -> str:
     """The path of one of etcd's programs in the member's version; empty if there is none."""
     places = [str(Path(record.program).with_name(name)), software.system_program(name)]
     if name == "etcd":
@@ -194,7 +194,7 @@ def finish(run: Run) -> None:
                 unit=record.unit,
                 fix=Remedy(
                     "Raise {repair} on its {host} and run {up}",
-                    repair=Edit("etcd_repair", Change.RAISE, name),
+                    repair=Edit("etcd_repair", EditKind.RAISE, name),
                     up=UP,
                 ),
             )

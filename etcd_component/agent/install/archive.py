@@ -12,7 +12,7 @@ import zlib
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.software import PROGRAMS, reported_version
@@ -39,7 +39,7 @@ _WITHOUT_PROXY = Text(". If it needs a proxy, set {etcd_proxy}")
 _AGAIN = Remedy(
     "{up} uploads it again if you raise {repair} on its {host}",
     up=UP,
-    repair=Edit("etcd_repair", Change.RAISE),
+    repair=Edit("etcd_repair", EditKind.RAISE),
 )
 _OWN_BUILD = Text(
     ". Put the official archive on the mirror, or set {etcd_archive_sha256} if this one is your"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.install import adoption, archive, package
 from etcd_component.agent.member import software
 from etcd_component.agent.member.config_file import compose
@@ -37,7 +37,7 @@ def run(run: Run[BinaryOptions]) -> None:
     if instance and change:
         snapshot.before_upgrade(run, instance, change)
     elif instance:
-        downgrade.end_unwanted(run, instance, state, Client(paths.pki))
+        downgrade.end_unwanted(run, instance, state, EtcdClient(paths.pki))
     # Only the rollout changes the minor version, because it can put the former one back.
     if change and state.is_moving:
         software.link_version(paths, options.version)  # It cannot run with its former settings.

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.claiming import Use
+from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, package, release_0_1, uninstall
 from etcd_component.agent.member import (
@@ -110,7 +110,7 @@ def _uncover_hidden_etcd(subject: Subject) -> None:
     would stop that etcd.
     """
     paths = subject.paths
-    is_attempt = subject.holding == Use.OURS and not (subject.has_joined or subject.succeeds)
+    is_attempt = subject.holding == MachineUse.OURS and not (subject.has_joined or subject.succeeds)
     if is_attempt and unit_names.hides_etcd_in_use(paths):
         unit_names.uncover(paths)
         warn(f"{paths.unit_file} hid the unit of another etcd, and was deleted")
@@ -129,7 +129,7 @@ def _clear_former(subject: Subject) -> None:
     """Clean up a former instance, so that none of its files are used again."""
     paths, name, held = subject.paths, subject.options.name, subject.held.name
     doing(f"removing what is left of {held}")
-    if subject.holding == Use.REMOVED:
+    if subject.holding == MachineUse.REMOVED:
         copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
         if copy:
             say(f"{held}: its former data is kept in {copy}")

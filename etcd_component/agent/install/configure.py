@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import VersionOptions
-    from etcd_component.shared.members.version import Change
+    from etcd_component.shared.members.version import VersionChange
 
 _IDENTIFYING = ("name", "data-dir", "initial-advertise-peer-urls")
 """Keys that identify a member; if another one changed, it would be a new member."""
@@ -98,7 +98,7 @@ def _has_run_here(state: NodeState) -> bool:
 
 
 def _refuse_another_member(
-    paths: Paths, state: NodeState, desired: str, change: Change | None
+    paths: Paths, state: NodeState, desired: str, change: VersionChange | None
 ) -> None:
     """Raises Refusal if the change would make this a new member.
 
@@ -129,7 +129,7 @@ def _refuse_another_member(
             markers.begin_port_change(paths, configured)
 
 
-def _refuse_with_port_change(change: Change) -> None:
+def _refuse_with_port_change(change: VersionChange) -> None:
     ruling = table.on_one_member(minor_change(change.mine, change.version), Operation.PORT_CHANGE)
     if ruling.is_refused:
         change.refuse(

@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import conflicts, guard
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import stack_takeover
@@ -100,13 +100,13 @@ def _is_listed(paths: Paths, state: NodeState) -> bool:
     instance = Instance.find(paths)
     if instance is None or not instance.holds_member or state.has_left:
         return False
-    client = Client(paths.pki)
+    client = EtcdClient(paths.pki)
     return not client.fault() and is_listed_by_peers(client, instance, state.initial_cluster)
 
 
 def _is_removed(paths: Paths, state: NodeState) -> bool:
     """Ask the cluster: the files of a member that another one has removed do not say so."""
-    instance, client = Instance.find(paths), Client(paths.pki)
+    instance, client = Instance.find(paths), EtcdClient(paths.pki)
     if instance is None or client.fault():
         return False
     return is_unknown_to_peers(client, instance, state.initial_cluster)

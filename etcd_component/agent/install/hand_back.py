@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import former_files, former_unit, readiness, software, space
 from etcd_component.agent.member.gate import await_others
 from etcd_component.agent.member.restart_lock import Turn
@@ -29,7 +29,7 @@ from etcd_component.shared.pki import certificates
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
     from etcd_component.shared.machine.paths import Paths
 
 _FORMER = ".before-adoption"
@@ -61,9 +61,9 @@ def hand_back(run: Run) -> None:
 
 
 def _switch_back(
-    run: Run, instance: Instance, state: NodeState, record: Adoption, turn: Turn
+    run: Run, instance: Instance, state: NodeState, record: NodeAdoption, turn: Turn
 ) -> None:
-    paths, client = instance.paths, Client(instance.paths.pki)
+    paths, client = instance.paths, EtcdClient(instance.paths.pki)
     former_unit.require_data(instance, state)
     had_pigsty_paths = pigsty_paths.is_provided(paths)
     if not former_unit.runs_former(paths, record):
@@ -93,7 +93,7 @@ def _switch_back(
     _warn_of_alarm(instance, client)
 
 
-def _warn_of_alarm(instance: Instance, client: Client) -> None:
+def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
     """No status of ours will name it again."""
     with contextlib.suppress(ApiError):
         if space.has_alarm(client, instance.client_url):
@@ -102,7 +102,7 @@ def _warn_of_alarm(instance: Instance, client: Client) -> None:
             warn("the alarm NOSPACE is raised, so the cluster takes no writes; " + fix)
 
 
-def _require_program(instance: Instance, record: Adoption) -> None:
+def _require_program(instance: Instance, record: NodeAdoption) -> None:
     """Raises Refusal unless the former unit's etcd can run with the data."""
     ours = software.linked_version(instance.paths) or record.version
     theirs = software.reported_version(Path(record.program))
@@ -124,7 +124,7 @@ def _require_space(instance: Instance) -> None:
         refuse(ruling.named(f"{problem}: " + ruling.remedy + ", and run this again"))
 
 
-def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) -> str:
+def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: EtcdClient) -> str:
     """Return to our unit; a sentence about the result. Raises Refusal."""
     former_unit.install_ours(instance, record)
     former_unit.start_ours(instance, record)
@@ -137,7 +137,7 @@ def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) 
 # ---- certificates
 
 
-def _leave_certificates(instance: Instance, record: Adoption, client: Client) -> None:
+def _leave_certificates(instance: Instance, record: NodeAdoption, client: EtcdClient) -> None:
     """Put the files in use into the former paths, where the former ones no longer work.
 
     Members that etcd-node runs require the cluster's name in a certificate, and the CA may have
@@ -162,7 +162,7 @@ def _authorities(bundle: Path) -> set[str]:
     return set(certificates.bodies(files.read_text(bundle)))
 
 
-def _is_rejected(instance: Instance, record: Adoption, client: Client) -> bool:
+def _is_rejected(instance: Instance, record: NodeAdoption, client: EtcdClient) -> bool:
     """Whether another member accepts the certificate in use, but not the former one."""
     paths = instance.paths
     members = client.members_or_none(instance.peer_url) or ()

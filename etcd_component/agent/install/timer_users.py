@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import installed
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError, NotFound, WrongPassword
 from etcd_component.etcd_api.members import voter_urls
@@ -40,7 +40,7 @@ def remove(paths: Paths) -> None:
 
 def _delete(paths: Paths, login: Mapping[str, str]) -> None:
     """Raises ApiError. A learner accepts no login, so this asks the first voter that serves."""
-    instance, client = Instance.load(paths), Client(paths.pki)
+    instance, client = Instance.load(paths), EtcdClient(paths.pki)
     urls = voter_urls(client.members(instance.peer_url))
     voter = client.connection(next(filter(client.takes_part, urls), instance.client_url))
     voter.call("auth/user/delete", {"name": login["name"]}, voter.log_in(login))

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide import conflicts
-from etcd_component.agent.decide.unit_names import Use
+from etcd_component.agent.decide.unit_names import NameUse
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.etcd import leadership
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back, package, timer_users
 from etcd_component.agent.member import (
@@ -190,7 +190,7 @@ def _stop_for_good(run: Run, removal: _Removal) -> None:
     """Stop etcd and remove its unit. A database that only its process still has is saved now."""
     paths = removal.paths
     if removal.database and systemd.is_active(paths.unit) and (own := Instance.find(paths)):
-        leadership.let_followers_stop(Client(paths.pki), own.client_url, run.waits.followers)
+        leadership.let_followers_stop(EtcdClient(paths.pki), own.client_url, run.waits.followers)
     if removal.database and final_snapshot.is_lost(removal.database):
         with final_snapshot.held_open(removal.database) as source:
             _remove_unit(removal)
@@ -324,7 +324,7 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     if files.is_ours(ETCDCTL):
         files.remove(ETCDCTL)
     # Remaining data keeps its owner, and a package that was installed later uses the same user.
-    is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not Use.NONE
+    is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not NameUse.NONE
     if not (removal.data_stay or is_shared) and _is_our_user():
         process.run("userdel", SERVICE_USER)
     own_files.remove_claim(paths)

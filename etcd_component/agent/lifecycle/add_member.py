@@ -7,7 +7,7 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission
 from etcd_component.agent.decide.joining import Observed
@@ -107,7 +107,7 @@ def _disarm_alarms_of_removed(
                     fix=Remedy(
                         "`etcdctl endpoint hashkv --cluster` shows which members agree with the"
                         " majority; raise {rejoin} on the {host} of one that does not",
-                        rejoin=Edit("etcd_rejoin", Change.RAISE),
+                        rejoin=Edit("etcd_rejoin", EditKind.RAISE),
                     ),
                 )
             )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
@@ -33,7 +33,7 @@ class _OthersToComeError(Exception):
 
 
 def _founder_watch(
-    run: Run[JoinOptions], instance: Instance, client: Client, founders: str
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, founders: str
 ) -> Callable[[float], bool]:
     """Stops waiting for founders that a later step of the update will start."""
     next_look = run.waits.founders
@@ -60,7 +60,7 @@ def _founder_watch(
     return watch
 
 
-def bootstrap(run: Run[JoinOptions], instance: Instance, client: Client) -> None:
+def bootstrap(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> None:
     """Start this founder, and wait for the others that have started. Raises Refusal."""
     founders = run.options.founders
     markers.permit_bootstrap(instance.paths)
@@ -85,7 +85,9 @@ def began_with_others(instance: Instance, state: NodeState, founders: str) -> bo
     return bool(founders) and has_begun(instance, state) and differ
 
 
-def await_others(run: Run[JoinOptions], instance: Instance, client: Client, founders: str) -> bool:
+def await_others(
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, founders: str
+) -> bool:
     """Start a founder and wait for the others. Returns whether it is ready.
 
     If other founders have not started, it returns false and etcd keeps running: the step that
@@ -116,7 +118,7 @@ def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_clust
     data_directory.prepare(instance)
 
 
-def role(instance: Instance, client: Client) -> str:
+def role(instance: Instance, client: EtcdClient) -> str:
     """`voter` or `learner`, as reported on its peer port; `unknown` if it does not answer."""
     own = instance.own_among(client.members_or_none(instance.peer_url, 10) or ())
     if own is None:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import joining
-from etcd_component.agent.decide.joining import Observed, Step
+from etcd_component.agent.decide.joining import JoinStep, Observed
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
@@ -20,7 +20,7 @@ from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.diagnosis.symptom import Scope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.verdict import Refuse
 
@@ -90,33 +90,33 @@ def _decide(
         decision = joining.decide(seen)
         if isinstance(decision, Refuse):
             lacks_peers, reason = seen.reports and seen.reports.unreachable, decision.reason
-            raise Symptom(reason, scope=Scope.NETWORK) if lacks_peers else Refusal(reason)
-        if decision is Step.WAIT:
+            raise Symptom(reason, scope=CauseScope.NETWORK) if lacks_peers else Refusal(reason)
+        if decision is JoinStep.WAIT:
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)
-        if decision in {Step.ASK_PEERS, Step.WAIT}:
+        if decision in {JoinStep.ASK_PEERS, JoinStep.WAIT}:
             # This comes first, so that a side which stops meanwhile is not among the reports.
             split = split_brain.objection_to_join(instance, run.options.peers)
             known = returning.peers_to_join(instance, state, run.options.peers)
             reports = peers.observe(session.client, known)
             seen = replace(seen, reports=reports, split=split, may_wait=time.monotonic() < end)
-        elif decision is Step.TRY_DATA:
+        elif decision is JoinStep.TRY_DATA:
             seen = replace(seen, verdict=rejoin.examine(run, instance, state, session))
-        elif decision is Step.ASK_FOUNDERS:
+        elif decision is JoinStep.ASK_FOUNDERS:
             objection = failed_join.objection(
                 instance, state, session.client, founders=run.options.founders
             )
             seen = replace(seen, objection=objection)
-        elif decision is Step.DISCARD_ATTEMPT:
+        elif decision is JoinStep.DISCARD_ATTEMPT:
             failed_join.discard(instance)
             seen = _observe(run, instance)
-        elif decision is Step.DISCARD_BLANK:
+        elif decision is JoinStep.DISCARD_BLANK:
             failed_join.discard_blank(instance)
             seen = _observe(run, instance)
         elif isinstance(decision, joining.SetAside):
             rejoin.set_data_aside(run, instance, state, session, decision.cause)
             seen = _observe(run, instance)
-        elif decision is Step.GIVE_UP_RESTORE:
+        elif decision is JoinStep.GIVE_UP_RESTORE:
             restore.give_up(run, instance, state, session.client)
             if not instance.holds_member:
                 # It had no other data than the restored data.

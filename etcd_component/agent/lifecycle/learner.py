@@ -19,7 +19,7 @@ from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -45,7 +45,7 @@ class LearnerWatcher:
     forever, because it considers itself far behind. After a restart it is ready at once.
     """
 
-    def __init__(self, instance: Instance, client: Client, session: Session | None) -> None:
+    def __init__(self, instance: Instance, client: EtcdClient, session: Session | None) -> None:
         """`session` is None for a member that resumes an interrupted join: it has no login."""
         self._instance = instance
         self._client = client
@@ -87,7 +87,7 @@ class LearnerWatcher:
         say(f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data")
 
 
-def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: Client) -> bool:
+def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> bool:
     """Whether a running member should vote and may not yet. Raises Refusal for the opposite."""
     role = bootstrap.role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import leadership, membership, observe
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown, split_brain
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
@@ -51,7 +51,7 @@ def run(run: Run) -> None:
     departure = leaving.how_to_leave(seen)
     if isinstance(departure, Refuse):
         refuse(departure.reason)
-    if departure is leaving.Departure.THROUGH_VOTERS:
+    if departure is leaving.WayOfLeaving.THROUGH_VOTERS:
         session.choose(seen.voters)
         _remove_self(session, instance)
     else:
@@ -89,7 +89,7 @@ def _load(paths: Paths) -> Instance:
 
 
 def _observe_peers(
-    client: Client, instance: Instance, state: NodeState
+    client: EtcdClient, instance: Instance, state: NodeState
 ) -> leaving.LeaveObservation:
     """Look for voters: on its own peer port, or through the peers it knew when last a member."""
     paths = instance.paths

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.etcd import membership
@@ -30,7 +30,7 @@ from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import MoveOptions
     from etcd_component.shared.machine.paths import Paths
@@ -102,7 +102,7 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
                 fix=Remedy(
                     "Mount its data disk; if the data is lost, raise {rejoin} on this {host}."
                     " Then run {up}",
-                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE, instance.name),
                     up=UP,
                 ),
             )
@@ -167,7 +167,7 @@ def finish(run: Run[MoveOptions]) -> None:
 
 
 def _await_quorum(
-    run: Run[MoveOptions], instance: Instance, state: NodeState, client: Client
+    run: Run[MoveOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> list[str]:
     """The client URLs of voters with a quorum. Raises Refusal.
 

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.member.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
@@ -125,7 +125,7 @@ def _side_to_join(run: Run[JoinOptions], instance: Instance) -> sides.Side | Non
 
 
 def _require_answer_of_majority(
-    run: Run[JoinOptions], instance: Instance, state: NodeState, client: Client
+    run: Run[JoinOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
     """Raises Refusal if its data lacks most of its peers, and they are silent.
 
@@ -250,7 +250,7 @@ def _require_quorum_of_others(
 
 
 def members_to_join(
-    run: Run[JoinOptions], instance: Instance, client: Client, peer_url: str
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, peer_url: str
 ) -> tuple[Member, ...]:
     """The member list from a peer port. Raises Refusal, also for the wrong version or quota."""
     with refusing(ApiError, f"the peer at {peer_url} does not return its member list"):
@@ -260,7 +260,9 @@ def members_to_join(
     return members
 
 
-def check_quorum_of_others(instance: Instance, client: Client, members: Sequence[Member]) -> None:
+def check_quorum_of_others(
+    instance: Instance, client: EtcdClient, members: Sequence[Member]
+) -> None:
     """Raises Refusal if the others have no quorum without this member."""
     doing("checking the quorum of the other members")
     own = instance.own_among(tuple(members))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING
 from etcd_component.agent.etcd import membership, observe
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import split_brain
 from etcd_component.agent.member.readiness import describe_peers
@@ -87,7 +87,7 @@ def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -
     return at_peer_url(members, [lost.url]) or next(named, None)
 
 
-def _survivors(client: Client, instance: Instance, lost: Peer, named: str) -> list[str]:
+def _survivors(client: EtcdClient, instance: Instance, lost: Peer, named: str) -> list[str]:
     """The client URLs of the started voters except the lost one."""
     known = instance.known_peers(named)
     for url in (instance.peer_url, *(peer.url for peer in known)):

@@ -31,11 +31,11 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.machine.paths import RUN
-from etcd_component.shared.members.version import Change, is_change
+from etcd_component.shared.members.version import VersionChange, is_change
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RolloutOptions
     from etcd_component.shared.members.gate import Pass
@@ -52,7 +52,7 @@ def run(run: Run[RolloutOptions]) -> None:
                 name=instance.name,
                 fix=Remedy(
                     "Raise {repair} on its {host} and run {up}",
-                    repair=Edit("etcd_repair", remedy.Change.RAISE, instance.name),
+                    repair=Edit("etcd_repair", remedy.EditKind.RAISE, instance.name),
                     up=UP,
                 ),
             )
@@ -64,7 +64,7 @@ def run(run: Run[RolloutOptions]) -> None:
 
 
 def _take_part(
-    run: Run[RolloutOptions], instance: Instance, state: NodeState, client: Client
+    run: Run[RolloutOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
     """Wait for a founder that was started without the others, until the cluster is ready."""
     if state.is_entering and instance.holds_member:
@@ -153,7 +153,7 @@ class Rollout:
                         "Run {up} without these options; if the error remains, as after an"
                         " earlier state was restored, raise {repair} on its {host}",
                         up=UP,
-                        repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                        repair=Edit("etcd_repair", remedy.EditKind.RAISE, name),
                     ),
                 )
             )
@@ -168,7 +168,7 @@ class Rollout:
                     pki=paths.pki,
                     fix=Remedy(
                         "raise {repair} on the {host} to restore it",
-                        repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                        repair=Edit("etcd_repair", remedy.EditKind.RAISE, name),
                     ),
                 )
             )
@@ -233,7 +233,7 @@ class Rollout:
                 f"{self.instance.name} is not restarted: {fault}. Fix that and run `pulumi up`"
                 " again"
             )
-        change = Change(self.instance.name, mine, self.version, survey)
+        change = VersionChange(self.instance.name, mine, self.version, survey)
         if change.is_upgrade:
             downgrade.call_off(self.instance, self.session())
             state = node_state.read(self.paths)

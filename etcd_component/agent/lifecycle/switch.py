@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
@@ -24,12 +24,12 @@ from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
 
 _AGAIN = "and run `pulumi up` again"
 
@@ -59,7 +59,7 @@ def switch_if_adopted(
 
 
 def _finish_return(
-    run: Run[JoinOptions], instance: Instance, client: Client, record: Adoption, turn: Turn
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, record: NodeAdoption, turn: Turn
 ) -> None:
     """An interrupted hand-back may have left the member serving under our unit."""
     paths = instance.paths
@@ -68,7 +68,7 @@ def _finish_return(
     former_unit.put_back(instance, record)
 
 
-def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
+def _check(run: Run[JoinOptions], instance: Instance, record: NodeAdoption) -> None:
     """Raises Refusal unless data and files are those of the member that was claimed."""
     held = wal.cluster_id(instance.data)
     for expected in filter(None, (record.cluster_id, run.options.adopt)):
@@ -92,14 +92,14 @@ def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
                 fix=Remedy(
                     "raise {repair} on its {host} {again}",
                     again=_AGAIN,
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    repair=Edit("etcd_repair", EditKind.RAISE),
                 ),
             )
         )
 
 
 def _prepare(
-    run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption, turn: Turn
+    run: Run[JoinOptions], instance: Instance, session: Session, record: NodeAdoption, turn: Turn
 ) -> None:
     """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
     former_unit.require_no_other_stop(instance.paths, record, f"{instance.name} is not adopted")
@@ -121,7 +121,7 @@ def _prepare(
     markers.accept_any_peer_name(paths)
 
 
-def _try_certificate(instance: Instance, client: Client) -> None:
+def _try_certificate(instance: Instance, client: EtcdClient) -> None:
     """Raises Refusal if a member rejects our certificate. The gate finds those that are down."""
     urls = {instance.peer_url: instance.name}
     for member in client.members_or_none(instance.peer_url) or ():
@@ -148,7 +148,7 @@ def _try_certificate(instance: Instance, client: Client) -> None:
 
 
 def _switch(
-    run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption, turn: Turn
+    run: Run[JoinOptions], instance: Instance, session: Session, record: NodeAdoption, turn: Turn
 ) -> None:
     paths, client, new_leader = instance.paths, session.client, ""
     former_unit.install_ours(instance, record)
@@ -178,7 +178,7 @@ def _switch(
 
 
 def _give_up(
-    run: Run[JoinOptions], instance: Instance, client: Client, record: Adoption, reason: str
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, record: NodeAdoption, reason: str
 ) -> None:
     """Put the member back. Raises Refusal."""
     details = systemd.journal_tail(instance.paths.unit)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
@@ -55,7 +55,7 @@ def compose(paths: Paths, membership: str = "") -> None:
                 configuration=paths.configuration,
                 fix=Remedy(
                     "raise {repair} on the {host} to restore it",
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    repair=Edit("etcd_repair", EditKind.RAISE),
                 ),
             )
         )

@@ -16,7 +16,7 @@ from etcd_component.agent.system import host
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
-from etcd_component.shared.members.next_start import DATA, DATABASE, Obstacle
+from etcd_component.shared.members.next_start import DATA, DATABASE, StartObstacle
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.values.parsing import as_number, captured
 
@@ -39,21 +39,21 @@ class _OpenFile(NamedTuple):
         return path.exists() and os.path.samestat(self.status, path.stat())
 
 
-def look(member: Path, pid: int, version: str) -> Iterator[Obstacle]:
+def look(member: Path, pid: int, version: str) -> Iterator[StartObstacle]:
     """What a start of this version would miss in a `member` directory. Raises OSError.
 
     etcd replaces and deletes these files itself, so only what a second look finds too counts.
     """
     for directory in (member, member / "wal", member / "snap"):
         if not directory.is_dir():
-            yield Obstacle(DATA, f"{directory} is missing")
+            yield StartObstacle(DATA, f"{directory} is missing")
             return
     held = [*_open_files(pid)]
     problem = _log_fault(member / "wal", [each for each in held if ".wal" in each.name])
     if not problem and minors.like(minor_of(version)).starts_from_snap_file:
         problem = _snapshot_fault(member)
     if problem:
-        yield Obstacle(DATA, problem)
+        yield StartObstacle(DATA, problem)
     yield from _of_database(member / "snap" / "db", held)
 
 
@@ -103,15 +103,15 @@ def _snapshot_fault(member: Path) -> str:
     return f"the newest .snap file in {member / 'snap'} is missing"
 
 
-def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[Obstacle]:
+def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
     # At the end of a defragmentation no database is open, and after a snapshot from the leader two.
     databases = [each for each in held if each.is_database]
     if not path.is_file():
-        yield Obstacle(DATABASE, f"{path} is missing")
+        yield StartObstacle(DATABASE, f"{path} is missing")
     elif databases and not any(each.is_at(path) for each in held):
-        yield Obstacle(DATABASE, f"{path} was replaced")
+        yield StartObstacle(DATABASE, f"{path} was replaced")
     else:
         try:
             database_file.read(path)
         except database_file.Damaged as error:
-            yield Obstacle(DATA, f"{path} cannot be opened, because {error}")
+            yield StartObstacle(DATA, f"{path} cannot be opened, because {error}")

@@ -20,7 +20,7 @@ from etcd_component.agent.system import host, systemd
 from etcd_component.shared.backups.backup_names import split
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.restore.kept_data import KEPT_LABELS, is_own_copy
@@ -40,7 +40,7 @@ _OF_A_MEMBER = ("member", f"{OWNER_FILE}.new", *_NOT_DATA)
 _ELSEWHERE = another_directory()
 
 
-def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Finding | None:
+def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> MachineFinding | None:
     """The finding if this path cannot be a data directory; None if it can.
 
     `real` is the path with links resolved. Checks, creation and removal use that path; the links
@@ -49,13 +49,13 @@ def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Fin
     # Circular links remain unresolved.
     for part in (real, *real.parents):
         if part.is_symlink():
-            return Finding(
+            return MachineFinding(
                 f"{path} cannot be resolved: the link {part} is broken",
                 by_hand(Action.OTHER, Text("repair it, or {choose}", choose=choose)),
             )
     # System directories contain the files of other programs.
     if _SYSTEM.fullmatch(str(real)):
-        return Finding(f"{path} is the system directory {real}", choose)
+        return MachineFinding(f"{path} is the system directory {real}", choose)
     return None
 
 

@@ -11,11 +11,11 @@ from etcd_component.shared.io.output import doing, say
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.etcd_api.members import Member
 
 
-def await_defragmentation(client: Client, members: Sequence[Member], seconds: float) -> bool:
+def await_defragmentation(client: EtcdClient, members: Sequence[Member], seconds: float) -> bool:
     """Wait for up to `seconds` while a member defragments. Returns whether one did, and ended."""
     waited = False
     for _ in attempts(seconds, 0.5):

@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import record
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.members.divergence import History, evidence
+from etcd_component.shared.members.divergence import DataHistory, evidence
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -47,7 +47,7 @@ def look_before_rejoin(instance: Instance) -> str:
     unit = systemd.show(instance.paths.unit)
     if not unit.is_starting or not record.peers(instance):
         return look(instance, unit)
-    client, cluster_id = Client(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
+    client, cluster_id = EtcdClient(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
     # The update has just restarted it, and only a running member tells its revision.
     for _ in attempts(_RECOVERY):
         unit = systemd.show(instance.paths.unit)
@@ -71,7 +71,7 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
     cluster_id = wal.cluster_id(instance.data)
     if not cluster_id:
         return ""
-    client = Client(instance.paths.pki, _SECONDS)
+    client = EtcdClient(instance.paths.pki, _SECONDS)
     log = log or wal.log(instance.data)
     own = replace(client.history(instance.peer_url), committed=log.committed)
 
@@ -83,7 +83,7 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
 
 def _against_majority(instance: Instance) -> str:
     """Raft takes entries with the same term and index for equal, so such a member may be ready."""
-    client = Client(instance.paths.pki, _SECONDS)
+    client = EtcdClient(instance.paths.pki, _SECONDS)
     try:
         if (instance.data / "member/snap/db").stat().st_size > _HASHED_BYTES:
             return ""
@@ -101,13 +101,13 @@ def _against_majority(instance: Instance) -> str:
 
 def _difference(instance: Instance, url: str, cluster_id: int) -> str:
     """How a peer differs at the newest revision that both have; empty if it does not tell."""
-    client = Client(instance.paths.pki, _SECONDS)
+    client = EtcdClient(instance.paths.pki, _SECONDS)
     try:
         is_peer = client.membership(url, _SECONDS).cluster_id == cluster_id
     except ApiError:
         return ""
-    theirs = client.history(url) if is_peer else History()
-    own = client.history(instance.peer_url) if theirs.revision else History()
+    theirs = client.history(url) if is_peer else DataHistory()
+    own = client.history(instance.peer_url) if theirs.revision else DataHistory()
     if not (own.revision and theirs.revision):
         return ""
     common = min(own.revision, theirs.revision)
@@ -118,17 +118,19 @@ def _difference(instance: Instance, url: str, cluster_id: int) -> str:
     return evidence(replace(own, revision=common), replace(theirs, revision=common))
 
 
-def _of_quorum(client: Client, peer: Peer, cluster_id: int, revision: int | None) -> History:
+def _of_quorum(
+    client: EtcdClient, peer: Peer, cluster_id: int, revision: int | None
+) -> DataHistory:
     """The history of a peer; empty unless it is part of a quorum of this cluster."""
     try:
         answer = client.membership(peer.url, _SECONDS)
     except ApiError:
-        return History()
+        return DataHistory()
     url = next((member.client_url for member in answer.members if member.peer_url == peer.url), "")
     if answer.cluster_id != cluster_id or not url or not client.takes_part(url):
-        return History()
+        return DataHistory()
     committed = client.metric(url, "etcd_server_proposals_committed_total")
-    history = client.history(peer.url) if revision else History()
+    history = client.history(peer.url) if revision else DataHistory()
     if revision and history.revision and history.revision > revision:
         history = client.history(peer.url, revision)
     return replace(history, committed=int(committed or 0))

@@ -21,13 +21,15 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
 
 LABEL = "attempt"
 
 
-def objection(instance: Instance, state: NodeState, *clients: Client, founders: str = "") -> str:
+def objection(
+    instance: Instance, state: NodeState, *clients: EtcdClient, founders: str = ""
+) -> str:
     """Why a cluster may depend on this instance's data; empty if none does.
 
     `clients` use different certificates, since the peers may accept only one of them. `founders`
@@ -53,7 +55,7 @@ def objection(instance: Instance, state: NodeState, *clients: Client, founders: 
     return joining.may_be_a_member(formed, away, len(began_with), runs=runs)
 
 
-def _members(peer: Peer, clients: Sequence[Client]) -> set[Peer]:
+def _members(peer: Peer, clients: Sequence[EtcdClient]) -> set[Peer]:
     """The members of the peer's cluster; empty if the peer does not answer."""
     for client in clients:
         members = client.members_or_none(peer.url)

@@ -14,7 +14,7 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.paths import CONFIGURATIONS
 
 if TYPE_CHECKING:
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
     from etcd_component.shared.machine.paths import Paths
 
 _SHARED_WRITE = stat.S_IWGRP | stat.S_IWOTH
@@ -35,7 +35,7 @@ def source_of(paths: Paths, path: Path) -> Path:
     return path if is_theirs(path) else copy_of(paths, path)
 
 
-def keep(paths: Paths, record: Adoption) -> None:
+def keep(paths: Paths, record: NodeAdoption) -> None:
     """Copy the former files that etcd-node has not replaced. Raises Refusal, OSError."""
     files.make_directory(paths.former, files.PRIVATE)
     for path in map(Path, record.former_files):
@@ -43,7 +43,7 @@ def keep(paths: Paths, record: Adoption) -> None:
             copy(path, copy_of(paths, path))
 
 
-def restore(paths: Paths, record: Adoption) -> None:
+def restore(paths: Paths, record: NodeAdoption) -> None:
     """Put back the files that are missing or etcd-node's. Raises Refusal, OSError.
 
     What the former tool has written since is newer than the copies, and stays.
@@ -85,7 +85,7 @@ def owner_of(directory: Path) -> list[int]:
     return [status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode)]
 
 
-def restore_owner(record: Adoption, directory: Path) -> None:
+def restore_owner(record: NodeAdoption, directory: Path) -> None:
     """Give a directory the owner and mode that it had, if it exists. Raises OSError."""
     if str(directory) in record.owners and directory.is_dir() and not directory.is_symlink():
         user, group, mode = record.owners[str(directory)]

@@ -14,7 +14,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
@@ -37,7 +37,7 @@ from etcd_component.shared.machine.service import SERVICE_USER
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
     from etcd_component.shared.machine.paths import Paths
 
 
@@ -49,12 +49,12 @@ def runs_ours(paths: Paths) -> bool:
     return is_our_program or f"--config-file={paths.configuration}" in words
 
 
-def runs_former(paths: Paths, record: Adoption) -> bool:
+def runs_former(paths: Paths, record: NodeAdoption) -> bool:
     """Whether the former etcd is running and ready."""
     return systemd.is_active(record.unit) and not (record.unit == paths.unit and runs_ours(paths))
 
 
-def install_ours(instance: Instance, record: Adoption) -> None:
+def install_ours(instance: Instance, record: NodeAdoption) -> None:
     """Make the next start ours. The former etcd keeps running. Raises Refusal."""
     paths = instance.paths
     doing(f"installing {paths.unit}")
@@ -71,7 +71,7 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     systemd.enable(paths.unit)
 
 
-def start_ours(instance: Instance, record: Adoption) -> None:
+def start_ours(instance: Instance, record: NodeAdoption) -> None:
     """Stop the former etcd and start ours, without waiting for it. Raises Refusal.
 
     The data is given to our user.
@@ -90,7 +90,7 @@ def start_ours(instance: Instance, record: Adoption) -> None:
     unit_pin.disable_blocked(paths)
 
 
-def put_back(instance: Instance, record: Adoption) -> None:
+def put_back(instance: Instance, record: NodeAdoption) -> None:
     """Start the former etcd in place of ours, without waiting for it. Raises Refusal."""
     paths = instance.paths
     require_data(instance, node_state.read(paths))
@@ -126,21 +126,21 @@ def require_data(instance: Instance, state: NodeState) -> None:
                 data=instance.data,
                 fix=Remedy(
                     "Mount the data, or raise {rejoin} on its {host} and run {up}",
-                    rejoin=Edit("etcd_rejoin", Change.RAISE),
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE),
                     up=UP,
                 ),
             )
         )
 
 
-def require_no_other_stop(paths: Paths, record: Adoption, denial: str) -> None:
+def require_no_other_stop(paths: Paths, record: NodeAdoption, denial: str) -> None:
     """Raises Refusal if an exchange of the units would stop a unit of somebody else."""
     if not _is_one_restart(paths, record):
         for unit in sorted({paths.unit, record.unit}):
             dependents.require_none(unit, denial, BINDS_TO)
 
 
-def _restore_unit(paths: Paths, record: Adoption) -> None:
+def _restore_unit(paths: Paths, record: NodeAdoption) -> None:
     is_renamed = record.unit != paths.unit
     if is_renamed and record.was_enabled:
         systemd.systemctl("enable", "-q", "--no-reload", record.unit)
@@ -159,7 +159,7 @@ def _restore_unit(paths: Paths, record: Adoption) -> None:
     systemd.systemctl("reset-failed", *{paths.unit, record.unit})
 
 
-def _is_one_restart(paths: Paths, record: Adoption) -> bool:
+def _is_one_restart(paths: Paths, record: NodeAdoption) -> bool:
     """Whether one job of systemd does the exchange, which it finishes even if this run dies."""
     return record.unit == paths.unit and record.user == SERVICE_USER
 

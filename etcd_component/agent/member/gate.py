@@ -22,7 +22,7 @@ from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.symptom import Scope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
@@ -43,7 +43,7 @@ from etcd_component.shared.values.parsing import captured
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.member.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
@@ -105,7 +105,7 @@ def pass_gate(
     if not isinstance(decision, LacksVoter):
         raise Symptom(message, fix)
     is_silent = any(each.is_voter and each.error for each in view.others or ())
-    scope = Scope.NETWORK if is_silent else Scope.ANY
+    scope = CauseScope.NETWORK if is_silent else CauseScope.ANY
     raise Symptom(message, decision.ruling.named(fix), scope=scope)
 
 
@@ -136,7 +136,7 @@ def _disarms(session: Session, view: View) -> bool:
         )
 
 
-def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb: str) -> None:
+def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, verb: str) -> None:
     """The gate, as far as it can be checked without a login. Raises Refusal: it is not `verb`."""
     doing("checking the other members before the restart")
     split_brain.require_one_running(instance, f"{instance.name} is not {verb}")
@@ -163,7 +163,7 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
         f" {', '.join(waiting)}"
     )
-    raise Symptom(message, ruling.named("Fix that and run this again"), scope=Scope.UNKNOWN)
+    raise Symptom(message, ruling.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
 
 
 def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
@@ -211,7 +211,7 @@ def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
         )
 
 
-def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:
+def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Member:
     """Wait until the other voters are connected to the restarted member. Raises Refusal.
 
     Returns its entry in the member list. The next member may only restart after this. Needs no
@@ -239,7 +239,7 @@ def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:
     )
 
 
-def _streams(client: Client, voter: Member, peer: int) -> int | None:
+def _streams(client: EtcdClient, voter: Member, peer: int) -> int | None:
     """The number of streams from a voter to the peer with that ID; None if it is away."""
     text = client.metrics(voter.client_url)
     if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):

@@ -13,13 +13,13 @@ from shlex import quote
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, permissions, tcp
-from etcd_component.agent.system.privileges import User
+from etcd_component.agent.system.privileges import UnixUser
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.service import SERVICE_USER
-from etcd_component.shared.members.next_start import INSTALLATION, MACHINE, Obstacle
+from etcd_component.shared.members.next_start import INSTALLATION, MACHINE, StartObstacle
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.values.parsing import captured, value_in
 
@@ -31,22 +31,24 @@ if TYPE_CHECKING:
 _OWNER = f"{SERVICE_USER}:{SERVICE_USER}"
 
 
-def look(instance: Instance, pid: int, program: Path) -> Iterator[Obstacle]:
+def look(instance: Instance, pid: int, program: Path) -> Iterator[StartObstacle]:
     """What would keep this program from starting in the place of the process `pid`."""
     paths = instance.paths
     settings = files.read_text(paths.settings)
     if not software.reported_version(program):
-        yield Obstacle(INSTALLATION, f"{program} is missing or does not run")
+        yield StartObstacle(INSTALLATION, f"{program} is missing or does not run")
     keys = sorted({*map(Path, re.findall(rf"{re.escape(str(paths.pki))}/[\w.]+", settings))})
     if damaged := [path for path in keys if not _is_whole(path)]:
-        yield Obstacle(INSTALLATION, f"{damaged[0]} is missing or damaged")
-    elif Client(paths.pki).fault():
-        yield Obstacle(INSTALLATION, f"the certificates and the key in {paths.pki} cannot be used")
+        yield StartObstacle(INSTALLATION, f"{damaged[0]} is missing or damaged")
+    elif EtcdClient(paths.pki).fault():
+        yield StartObstacle(
+            INSTALLATION, f"the certificates and the key in {paths.pki} cannot be used"
+        )
     yield from _of_addresses(settings)
     try:
         user = _user(pid)
     except KeyError:
-        yield Obstacle(INSTALLATION, f"the user or the group {SERVICE_USER} is missing")
+        yield StartObstacle(INSTALLATION, f"the user or the group {SERVICE_USER} is missing")
         return
     yield from _of_reading(instance, user, program, keys)
     yield from _of_writing(instance.real, user)
@@ -57,20 +59,20 @@ def _is_whole(path: Path) -> bool:
     return certificates.is_whole_der(content) if path.suffix == ".crl" else b"-----END" in content
 
 
-def _user(pid: int) -> User:
+def _user(pid: int) -> UnixUser:
     """Raises KeyError. The further groups are the process's, since a search may wait for LDAP."""
     groups = captured(r"^Groups:(.*)", files.read_text(host.PROC / str(pid) / "status")).split()
     uid, gid = pwd.getpwnam(SERVICE_USER).pw_uid, grp.getgrnam(SERVICE_USER).gr_gid
-    return User(uid, gid, tuple(map(int, groups)))
+    return UnixUser(uid, gid, tuple(map(int, groups)))
 
 
-def _of_addresses(settings: str) -> Iterator[Obstacle]:
+def _of_addresses(settings: str) -> Iterator[StartObstacle]:
     """A listener outlives its address."""
     urls = ",".join(value_in(settings, f"listen-{side}-urls") for side in ("peer", "client"))
     addresses = {tcp.plain(urlsplit(url).hostname or "") for url in urls.split(",")}
     for address in filter(_is_gone, sorted(addresses - {""})):
         cure = f"give an interface the address {address} again"
-        yield Obstacle(MACHINE, f"its machine lacks the listen address {address}", cure)
+        yield StartObstacle(MACHINE, f"its machine lacks the listen address {address}", cure)
 
 
 def _is_gone(address: str) -> bool:
@@ -83,8 +85,8 @@ def _is_gone(address: str) -> bool:
 
 
 def _of_reading(
-    instance: Instance, user: User, program: Path, keys: Sequence[Path]
-) -> Iterator[Obstacle]:
+    instance: Instance, user: UnixUser, program: Path, keys: Sequence[Path]
+) -> Iterator[StartObstacle]:
     configuration = instance.paths.configuration
     targets = (program, instance.paths.current.parent, configuration, instance.data, *keys)
     ways = {Path(step) for target in targets for step in host.way_to(target)}
@@ -99,7 +101,7 @@ def _of_reading(
         yield _denied("read", closed[0], f"chown {_OWNER} {names} && chmod u+r {names}")
 
 
-def _of_writing(data: Path, user: User) -> Iterator[Obstacle]:
+def _of_writing(data: Path, user: UnixUser) -> Iterator[StartObstacle]:
     member = data / "member"
     log, snap = member / "wal", member / "snap"
     needs = {
@@ -118,5 +120,7 @@ def _of_writing(data: Path, user: User) -> Iterator[Obstacle]:
         yield _denied("write", locked[0], f"chattr -ia {names}")
 
 
-def _denied(verb: str, path: Path, command: str) -> Obstacle:
-    return Obstacle(MACHINE, f"the user {SERVICE_USER} may not {verb} {path}", f"run `{command}`")
+def _denied(verb: str, path: Path, command: str) -> StartObstacle:
+    return StartObstacle(
+        MACHINE, f"the user {SERVICE_USER} may not {verb} {path}", f"run `{command}`"
+    )

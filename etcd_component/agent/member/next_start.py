@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.shared.members.next_start import Obstacle
+    from etcd_component.shared.members.next_start import StartObstacle
 
 _PAUSES = (0, 0.2, 0.4)
 """Seconds before each look. etcd purges its WAL and replaces its database in a moment."""
 
 
-def look(instance: Instance, version: str = "") -> list[Obstacle]:
+def look(instance: Instance, version: str = "") -> list[StartObstacle]:
     """The obstacles to a start with this version, or the linked one; none unless it serves."""
     paths = instance.paths
     pid = _serving(paths.unit)
@@ -38,12 +38,12 @@ def look(instance: Instance, version: str = "") -> list[Obstacle]:
     ]
 
 
-def for_report(instance: Instance, state: NodeState) -> tuple[Obstacle, ...]:
+def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
     """The same for a status. Until an adoption's switch, our unit's name may be another tool's."""
     return () if state.awaits_switch else tuple(look(instance))
 
 
-def in_data(instance: Instance, unit: str = "", version: str = "") -> list[Obstacle]:
+def in_data(instance: Instance, unit: str = "", version: str = "") -> list[StartObstacle]:
     """Those in its data. `unit` runs the member, if not its own one."""
     unit = unit or instance.paths.unit
     pid = _serving(unit)
@@ -56,9 +56,9 @@ def lost_database(unit: str, data: Path) -> Path | None:
     return data_check.lost_database(data.resolve(), pid) if pid else None
 
 
-def _lasting(instance: Instance, unit: str, pid: int, version: str) -> list[Obstacle]:
+def _lasting(instance: Instance, unit: str, pid: int, version: str) -> list[StartObstacle]:
     version = version or software.linked_version(instance.paths)
-    found: list[Obstacle] | None = None
+    found: list[StartObstacle] | None = None
     for pause in _PAUSES:
         time.sleep(pause)
         # etcd may purge a file between the listing and the reading.
@@ -76,12 +76,12 @@ def _serving(unit: str) -> int:
     return state.main_pid if state.is_active else 0
 
 
-def advice(instance: Instance, obstacles: Sequence[Obstacle]) -> str:
+def advice(instance: Instance, obstacles: Sequence[StartObstacle]) -> str:
     """What to do first about these obstacles."""
     return rules.advice(instance.name, obstacles, has_backups=_has_backups(instance))
 
 
-def require_none(instance: Instance, obstacles: Sequence[Obstacle]) -> None:
+def require_none(instance: Instance, obstacles: Sequence[StartObstacle]) -> None:
     """Raises Refusal if there are obstacles."""
     if obstacles:
         refuse(rules.objection(instance.name, obstacles, has_backups=_has_backups(instance)))

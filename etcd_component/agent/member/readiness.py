@@ -6,7 +6,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
@@ -18,7 +18,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import pause_after
 from etcd_component.etcd_api.members import voter_urls
-from etcd_component.shared.diagnosis.symptom import Scope
+from etcd_component.shared.diagnosis.symptom import CauseScope
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.peer import Peer
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import PeerOptions
@@ -56,7 +56,7 @@ FLAPS = "it keeps failing and restarting"
 def await_member(
     run: Run[PeerOptions],
     instance: Instance,
-    client: Client,
+    client: EtcdClient,
     seconds: float,
     watch: Callable[[float], bool] | None = None,
 ) -> None:
@@ -82,7 +82,9 @@ def await_member(
         break_off(run, instance, client, reason)
 
 
-def takes_part_within(instance: Instance, client: Client, seconds: float, unit: str = "") -> str:
+def takes_part_within(
+    instance: Instance, client: EtcdClient, seconds: float, unit: str = ""
+) -> str:
     """Why a started member is not ready within `seconds`; empty if it is.
 
     `unit` runs the member, if not its own one.
@@ -93,7 +95,7 @@ def takes_part_within(instance: Instance, client: Client, seconds: float, unit: 
 
 def _why_not_ready(
     instance: Instance,
-    client: Client,
+    client: EtcdClient,
     seconds: float,
     limit: int,
     check: Callable[[UnitState, float], None],
@@ -126,7 +128,7 @@ def _why_not_ready(
         state = systemd.show(unit)
 
 
-def _advance_log(instance: Instance, client: Client, turn: int) -> None:
+def _advance_log(instance: Instance, client: EtcdClient, turn: int) -> None:
     """Make an idle cluster write an entry to its Raft log; `turn` chooses the voter that is asked.
 
     etcd does not raise its applied index for a snapshot, only for the next entry. Until then, a
@@ -152,12 +154,12 @@ def why_given_up(state: UnitState, failures: int, limit: int) -> str:
     return FLAPS if state.restarts >= failures + limit else ""
 
 
-def describe_peers(client: Client, known: Iterable[Peer]) -> list[str]:
+def describe_peers(client: EtcdClient, known: Iterable[Peer]) -> list[str]:
     """One line for each peer: name, address and state."""
     return [str(report) for report in peers.observe(client, known).all]
 
 
-def _say_who_is_missing(instance: Instance, client: Client, named: str) -> None:
+def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> None:
     reports = peers.observe(client, instance.known_peers(named)).all
     missing = [str(report) for report in reports if report.state.kind != FORMED]
     doing("waiting for etcd to be ready")
@@ -166,7 +168,7 @@ def _say_who_is_missing(instance: Instance, client: Client, named: str) -> None:
         say("\n".join(missing))
 
 
-def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason: str) -> None:
+def break_off(run: Run[PeerOptions], instance: Instance, client: EtcdClient, reason: str) -> None:
     """Raises Refusal with what keeps the member from becoming ready, and the fix."""
     unit = instance.paths.unit
     last_crash = crash.look(instance, systemd.show(unit))
@@ -182,7 +184,7 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
                 fix=Remedy(
                     "Raise {rejoin} on this {host} to let it join again; a copy of its data is"
                     " kept",
-                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE, instance.name),
                 ),
             ),
             details,
@@ -197,20 +199,20 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
                 fix=Remedy(
                     "Raise {rejoin} on this {host} to let it join again; {only_copy}",
                     only_copy=ONLY_COPY,
-                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE, instance.name),
                 ),
             ),
             details,
         )
     symptom = f"{instance.name} does not become ready: " + reason
-    if explained := survey.explain(instance.paths, run.options.peers, symptom, Scope.START):
+    if explained := survey.explain(instance.paths, run.options.peers, symptom, CauseScope.START):
         refuse(explained, details)
     cause = f" ({last_crash.text})" if last_crash else ""
     fix = "Fix that and run `pulumi up` again"
     if last_crash.kind == crash.DATA:
         fix = Remedy(
             "Raise {rejoin} on this {host} to let it join again; a copy of its data is kept",
-            rejoin=Edit("etcd_rejoin", Change.RAISE),
+            rejoin=Edit("etcd_rejoin", EditKind.RAISE),
         )
     refuse(
         Text(
@@ -245,7 +247,7 @@ def start(instance: Instance) -> None:
 def start_member(
     run: Run[PeerOptions],
     instance: Instance,
-    client: Client,
+    client: EtcdClient,
     seconds: float,
     watch: Callable[[float], bool] | None = None,
 ) -> None:
@@ -256,7 +258,7 @@ def start_member(
     seal(instance, client)
 
 
-def as_it_runs(instance: Instance, state: NodeState, client: Client) -> Instance:
+def as_it_runs(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
     """The instance with the client URL that its process uses.
 
     A changed client URL in the configuration only applies after the rollout.
@@ -267,7 +269,7 @@ def as_it_runs(instance: Instance, state: NodeState, client: Client) -> Instance
     return replace(instance, client_url=own.client_url) if own and own.client_url else instance
 
 
-def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
+def restart_member(run: Run[PeerOptions], instance: Instance, client: EtcdClient) -> None:
     """Restart the member and wait until it is ready. Raises Refusal."""
     doing("restarting etcd")
     systemd.enable(instance.paths.unit)
@@ -280,7 +282,7 @@ def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) ->
 # ---- recorded state
 
 
-def seal(instance: Instance, client: Client) -> None:
+def seal(instance: Instance, client: EtcdClient) -> None:
     """Record that the member has joined, and remove the other members from its configuration.
 
     See `config_file.write_joined` for the reason.
@@ -296,7 +298,7 @@ def seal(instance: Instance, client: Client) -> None:
         config_file.write_joined(instance, state)
 
 
-def remember_peers(instance: Instance, state: NodeState, client: Client) -> None:
+def remember_peers(instance: Instance, state: NodeState, client: EtcdClient) -> None:
     """Save the other members, so that this one can find its cluster again."""
     members = client.members_or_none(instance.peer_url, 10)
     # An empty file would mean that this is the only member.

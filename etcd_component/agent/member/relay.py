@@ -15,7 +15,7 @@ import threading
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import drop_ins
@@ -104,7 +104,7 @@ def configuration(text: str, cluster: str) -> str:
 def _destination(paths: Paths, authority: str) -> str:
     # The current list counts: an address may pass from one member to another. etcd does not serve
     # it during its first check for corruption.
-    members = Client(paths.pki).members_or_none(Instance.load(paths).new_peer_url, _SECONDS)
+    members = EtcdClient(paths.pki).members_or_none(Instance.load(paths).new_peer_url, _SECONDS)
     listed = [Peer(member.name, url) for member in members or () for url in member.peer_urls]
     state = node_state.read(paths)
     seen = [Peer(member.name, member.peer_url) for member in state.members_seen]

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from etcd_component.agent.decide.turn import VALIDITY, Rivals
 from etcd_component.agent.etcd import flags
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
-    from etcd_component.agent.decide.turn import Reading
+    from etcd_component.agent.decide.turn import FlagsReading
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
@@ -53,7 +53,7 @@ class Turn:
         self._instance, self._patience = instance, patience
         self._holder = holder or instance.name
         # The renewals run beside the caller's requests, so they need their own connections.
-        self._client = Client(instance.paths.pki)
+        self._client = EtcdClient(instance.paths.pki)
         self._rivals = Rivals(self._holder)
         self._urls: list[str] = []
         self._majority = 0
@@ -160,7 +160,7 @@ class Turn:
         self._hold(readings, begun)
         return ""
 
-    def _hold(self, readings: Sequence[Reading], begun: float) -> None:
+    def _hold(self, readings: Sequence[FlagsReading], begun: float) -> None:
         if sum(each.shows(self._holder) for each in readings) < self._majority:
             warn(
                 f"{self._instance.name}: the voters' metrics do not show whose turn it is, so only"
@@ -190,31 +190,31 @@ class Turn:
         urls = [*self._instance.peer_urls, *(peer.url for peer in self._instance.known_peers())]
         return next(filter(None, map(self._client.members_or_none, dict.fromkeys(urls))), ())
 
-    def _read(self, url: str) -> Reading:
+    def _read(self, url: str) -> FlagsReading:
         return flags.read(self._client, url)
 
-    def _raise(self, before: Reading) -> Reading:
+    def _raise(self, before: FlagsReading) -> FlagsReading:
         self._flagged.add(before.url)
         return flags.raise_or_renew(self._client, before, self._holder)
 
-    def _lower_expired(self, reading: Reading) -> None:
+    def _lower_expired(self, reading: FlagsReading) -> None:
         """Else every later run would wait for them to expire again."""
         for holder in reading.flags.keys() - {self._holder}:
             flags.lower(self._client, reading, holder)
 
-    def _rival_in(self, readings: Sequence[Reading]) -> str:
+    def _rival_in(self, readings: Sequence[FlagsReading]) -> str:
         return min((rival for each in readings for rival in self._rivals.alive(each)), default="")
 
-    def _is_confirmed(self, readings: Sequence[Reading]) -> bool:
+    def _is_confirmed(self, readings: Sequence[FlagsReading]) -> bool:
         """An etcd that keeps no flags counts too: it could never be restarted otherwise."""
         agree = [each.shows(self._holder) or self._holder not in each.flags for each in readings]
         return sum(agree) >= self._majority
 
 
-def _ask(request: Callable[[_T], Reading | None], voters: Iterable[_T]) -> list[Reading]:
+def _ask(request: Callable[[_T], FlagsReading | None], voters: Iterable[_T]) -> list[FlagsReading]:
     """Send a request to all voters at once. Returns the readings of those that answer."""
 
-    def attempt(voter: _T) -> Reading | None:
+    def attempt(voter: _T) -> FlagsReading | None:
         with contextlib.suppress(ApiError):
             return request(voter)
         return None

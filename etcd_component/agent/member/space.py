@@ -20,7 +20,7 @@ from etcd_component.shared.space import defrag, quota
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
@@ -46,7 +46,7 @@ def require_room_here(instance: Instance, desired: int) -> None:
             refuse(f"{instance.name} was not changed: " + reason)
 
 
-def require_room_to_join(instance: Instance, client: Client, members: Sequence[Member]) -> None:
+def require_room_to_join(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> None:
     """Raises Refusal if the instance's quota is too low for the copy that a voter would send."""
     desired = desired_quota(instance)
     voters = [each for each in members if each.is_voter and not each.is_at(instance.peer_urls)]
@@ -58,7 +58,7 @@ def require_room_to_join(instance: Instance, client: Client, members: Sequence[M
 # ---- the alarm
 
 
-def has_alarm(client: Client, client_url: str) -> bool:
+def has_alarm(client: EtcdClient, client_url: str) -> bool:
     """Whether a member reports NOSPACE. It needs no login. Raises ApiError."""
     return NOSPACE in client.text(client_url, "/health?serializable=true")
 
@@ -85,7 +85,9 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
     return ""
 
 
-def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[], Session]) -> None:
+def finish_higher_quota(
+    instance: Instance, client: EtcdClient, log_in: Callable[[], Session]
+) -> None:
     """After a member's rollout: disarm NOSPACE if all members have room now.
 
     Raises Refusal.

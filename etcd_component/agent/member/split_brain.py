@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import callers, check, record
 from etcd_component.agent.runtime import node_state
 from etcd_component.etcd_api.errors import ApiError
@@ -62,7 +62,7 @@ def _accounts(instance: Instance, declared: str) -> list[Account]:
         # A member that was alone at its last update knows the others only as callers.
         former = [Peer(each.name, each.peer_url) for each in record.left_behind(instance, state)]
         known += callers.unknown(own.url, [*known, *former, *state.left_behind])
-    answers = check.Poll(Client(instance.paths.pki), _SECONDS).ask(known)
+    answers = check.Poll(EtcdClient(instance.paths.pki), _SECONDS).ask(known)
     accounts = [
         Account(peer.name, peer.url, answers[peer].cluster_id, answers[peer].members)
         for peer in known

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
@@ -187,7 +187,7 @@ def require_joined(instance: Instance, state: NodeState) -> None:
                 fix=Remedy(
                     "To let it join again, raise {rejoin} on its {host} and run {up}; to remove"
                     " it, delete its {line}",
-                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE, instance.name),
                     up=UP,
                 ),
             )
@@ -200,7 +200,7 @@ def require_joined(instance: Instance, state: NodeState) -> None:
                 cluster=instance.cluster,
                 fix=Remedy(
                     "Raise {repair} on its {host} and run {up}",
-                    repair=Edit("etcd_repair", Change.RAISE, instance.name),
+                    repair=Edit("etcd_repair", EditKind.RAISE, instance.name),
                     up=UP,
                 ),
             )

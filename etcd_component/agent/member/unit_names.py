@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Command, Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.unit_names import LoadedUnit, Use, command_that_frees, conflict
+from etcd_component.agent.decide.unit_names import LoadedUnit, NameUse, command_that_frees, conflict
 from etcd_component.agent.member import boot_drop_in, unit_pin
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
@@ -72,16 +72,16 @@ def other_etcd() -> LoadedUnit | None:
     is_pinned = any(
         unit_pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
     )
-    return unit if unit.use is Use.TAKEN and (unit.runs or not is_pinned) else None
+    return unit if unit.use is NameUse.TAKEN and (unit.runs or not is_pinned) else None
 
 
-def package_conflict() -> Finding | None:
+def package_conflict() -> MachineFinding | None:
     """The finding if installing the distribution's package would disturb another etcd."""
     unit = other_etcd()
     if unit is None:
         return None
     disable = f"systemctl disable --now {PACKAGES_UNIT}"
-    return Finding(
+    return MachineFinding(
         f"{PACKAGES_UNIT} belongs to another etcd, which installing the package would stop",
         Remedy(
             "set {archive}; or, if it is no longer needed, run {off} here",
@@ -91,13 +91,13 @@ def package_conflict() -> Finding | None:
     )
 
 
-def member_conflict(own: Paths, *, may_hide_dormant: bool) -> Finding | None:
+def member_conflict(own: Paths, *, may_hide_dormant: bool) -> MachineFinding | None:
     """The finding if the unit of a new member would replace another; None if it would not."""
     unit = observe_etcd(own.unit)
     if (
         unit_pin.is_pinned(own)
-        or unit.use is Use.NONE
-        or (unit.use is Use.DORMANT and may_hide_dormant)
+        or unit.use is NameUse.NONE
+        or (unit.use is NameUse.DORMANT and may_hide_dormant)
     ):
         return None
     rename = Text(
@@ -107,7 +107,7 @@ def member_conflict(own: Paths, *, may_hide_dormant: bool) -> Finding | None:
     return conflict(unit, rename)
 
 
-def service_conflicts(own: Paths, service: str) -> Iterator[Finding]:
+def service_conflicts(own: Paths, service: str) -> Iterator[MachineFinding]:
     """The same for the units of `backup`, `defrag`, `exporter` or `fence`."""
     timer = (".service", ".timer")
     names, otherwise = {
@@ -122,14 +122,14 @@ def service_conflicts(own: Paths, service: str) -> Iterator[Finding]:
     return conflicts(names, "to keep it, rename it, or " + otherwise)
 
 
-def conflicts(names: Iterable[str], otherwise: str) -> Iterator[Finding]:
+def conflicts(names: Iterable[str], otherwise: str) -> Iterator[MachineFinding]:
     """A finding for each of these names that is not free. `otherwise`: how to do without it."""
     for unit in map(observe, names):
-        if unit.use is not Use.NONE:
+        if unit.use is not NameUse.NONE:
             yield conflict(unit, otherwise)
 
 
-def require_none(findings: Iterable[Finding | None]) -> None:
+def require_none(findings: Iterable[MachineFinding | None]) -> None:
     """Raises Refusal for the first of these findings. A unit may be newer than the preflight."""
     for found in filter(None, findings):
         refuse(found.problem + "; no changes were made. Fix: " + found.fix)

@@ -6,15 +6,15 @@ import functools
 
 from etcd_component.agent.monitor import data_disk, options
 from etcd_component.agent.runtime import formats
-from etcd_component.agent.runtime.frame import Command, Program
+from etcd_component.agent.runtime.frame import Program, Subcommand
 from etcd_component.agent.runtime.options import Options
 from etcd_component.agent.system import systemd
 from etcd_component.shared.machine.monitor_paths import RUN, STORE
 
-_command = functools.partial(Command, limit=180, locks=("monitor",))
+_command = functools.partial(Subcommand, limit=180, locks=("monitor",))
 
 COMMANDS = {
-    "targets": Command(
+    "targets": Subcommand(
         "monitor.targets",
         "every target, and whether it is scraped",
         Options,
@@ -40,10 +40,10 @@ COMMANDS = {
     "claim": _command(
         "monitor.claim",
         "preflight, and if it succeeds, install this program and claim the machine",
-        options.ClaimOptions,
+        options.MonitorClaimOptions,
         claimed=False,
     ),
-    "software": Command(
+    "software": Subcommand(
         "monitor.package",
         "install VictoriaMetrics and vmalert from the package",
         Options,

@@ -16,7 +16,7 @@ class PlaceOptions(Options):
     data: Annotated[str, "the data directory"] = ""
 
 
-class ClaimOptions(PlaceOptions):
+class MonitorClaimOptions(PlaceOptions):
     """The options of `claim`."""
 
     uninstall_removes: Annotated[tuple[str, ...], "data; only for the result"] = ()

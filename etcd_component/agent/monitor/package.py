@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.unit_names import Use
+from etcd_component.agent.decide.unit_names import NameUse
 from etcd_component.agent.install.apt import candidate, hold_units_back
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.system import packages, process, systemd
@@ -61,7 +61,7 @@ def run(_: Run[Options]) -> None:
         say(f"VictoriaMetrics {here} is already installed")
         return
     # A service of that name that is in use already is somebody else's, and stays as it is.
-    if unit_names.observe(_SERVICE).use is not Use.TAKEN:
+    if unit_names.observe(_SERVICE).use is not NameUse.TAKEN:
         files.atomic_write(INSTALLING, "")
     with tempfile.TemporaryDirectory(prefix=".apt-", dir=CONFIGURATION) as work:
         _install(Path(work))

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_directory, unit_names
 from etcd_component.agent.monitor import package
@@ -15,7 +15,7 @@ from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, mounts, process
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import refuse, say
-from etcd_component.shared.machine.finding import Finding, listed
+from etcd_component.shared.machine.finding import MachineFinding, listed
 from etcd_component.shared.machine.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
 from etcd_component.shared.machine.paths import Paths, clusters
 
@@ -38,7 +38,7 @@ def run(run: Run[PlaceOptions]) -> None:
     """Run the checks; nothing is changed. Raises Refusal with all findings."""
     options = run.options
     if missing := mounts.missing(Path(options.data)):
-        _require_none([Finding(missing.problem, missing.fix())])
+        _require_none([MachineFinding(missing.problem, missing.fix())])
     real = Path(os.path.realpath(options.data))
     ours = bool(options.owner) and recorded(OWNER) == options.owner
     findings = [
@@ -58,7 +58,7 @@ def run(run: Run[PlaceOptions]) -> None:
     say(f"preflight passed (VictoriaMetrics {version}, {free} MiB free)")
 
 
-def _require_none(findings: list[Finding]) -> None:
+def _require_none(findings: list[MachineFinding]) -> None:
     if findings:
         refuse(
             Text(
@@ -68,9 +68,9 @@ def _require_none(findings: list[Finding]) -> None:
         )
 
 
-def _version(version: str) -> Iterator[Finding]:
+def _version(version: str) -> Iterator[MachineFinding]:
     if not version:
-        yield Finding(
+        yield MachineFinding(
             "the package sources of this machine have no victoria-metrics",
             by_hand(
                 Action.OTHER,
@@ -78,26 +78,26 @@ def _version(version: str) -> Iterator[Finding]:
             ),
         )
     elif not process.run("dpkg", "--compare-versions", version, "ge", _OLDEST).ok:
-        yield Finding(
+        yield MachineFinding(
             f"this machine has VictoriaMetrics {version}, which is older than {_OLDEST}: it takes"
             " passwords in command lines only, and shows no dashboards",
             by_hand(Action.OTHER, f"{_USE_DEBIAN}; {_OR_FILES}"),
         )
 
 
-def _programs() -> Iterator[Finding]:
+def _programs() -> Iterator[MachineFinding]:
     yield from system()
     if not all(map(process.exists, _PACKAGES)):
-        yield Finding(
+        yield MachineFinding(
             "VictoriaMetrics is installed from a Debian package, but this machine has no apt-get",
             by_hand(Action.OTHER, f"{_USE_DEBIAN}; {_OR_FILES}"),
         )
 
 
-def _owner(options: PlaceOptions) -> Iterator[Finding]:
+def _owner(options: PlaceOptions) -> Iterator[MachineFinding]:
     owner = recorded(OWNER)
     if options.owner and owner and owner != options.owner:
-        yield Finding(
+        yield MachineFinding(
             "this machine has the monitor of another stack (or the state of this one was lost)",
             by_hand(
                 Action.OTHER,
@@ -107,24 +107,24 @@ def _owner(options: PlaceOptions) -> Iterator[Finding]:
         )
 
 
-def _address(options: PlaceOptions) -> Iterator[Finding]:
+def _address(options: PlaceOptions) -> Iterator[MachineFinding]:
     own = host.own_addresses()
     address = options.listen
     if address.startswith("127.") or address in _ANYWHERE or address in own:
         return
     others = " ".join(address for address in own if not address.startswith("fe80"))
-    yield Finding(
+    yield MachineFinding(
         f"the listen address {address} is not on this machine (it has: {others})",
-        Remedy("correct listen in {monitor}", monitor=Edit("etcd_monitor", Change.SET)),
+        Remedy("correct listen in {monitor}", monitor=Edit("etcd_monitor", EditKind.SET)),
     )
 
 
-def _port(port: int, unit: str, *, ours: bool) -> Iterator[Finding]:
+def _port(port: int, unit: str, *, ours: bool) -> Iterator[MachineFinding]:
     holder = host.holder_of_port(port, unit)
     if holder is None or (not holder and ours):
         return
     whose = holder or f"the unit {unit}, which does not belong to this stack"
-    yield Finding(
+    yield MachineFinding(
         f"port {port} is in use by {whose}",
         by_hand(
             Action.DECIDE, "stop it, or use another machine: an existing monitor is not taken over"
@@ -132,10 +132,10 @@ def _port(port: int, unit: str, *, ours: bool) -> Iterator[Finding]:
     )
 
 
-def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:
+def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
     last = recorded(DATA)
     if last and ours and last != options.data:
-        yield Finding(
+        yield MachineFinding(
             f"the monitor has its data in {last} and cannot be moved to {options.data}",
             by_hand(
                 Action.UNDO_EDIT,
@@ -146,18 +146,18 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
             ),
         )
     choose = Remedy(
-        "set data in {monitor} to another directory", monitor=Edit("etcd_monitor", Change.SET)
+        "set data in {monitor} to another directory", monitor=Edit("etcd_monitor", EditKind.SET)
     )
     if unusable := data_directory.system_directory(Path(options.data), real, choose):
         yield unusable
     for cluster in () if ours else clusters():
         claimed = claim_file.read(Paths(cluster))
         if claimed and claimed.real_data and host.overlap(real, claimed.real_data):
-            yield Finding(f"{options.data} overlaps with the data of {claimed.name}", choose)
+            yield MachineFinding(f"{options.data} overlaps with the data of {claimed.name}", choose)
     if real.exists() and not real.is_dir():
-        yield Finding(f"{real} is not a directory", choose)
+        yield MachineFinding(f"{real} is not a directory", choose)
     elif real.is_dir() and not _may_hold(real):
-        yield Finding(
+        yield MachineFinding(
             f"{real} is not empty and was not created by etcd-monitor",
             by_hand(
                 Action.DECIDE,
@@ -171,20 +171,20 @@ def _may_hold(real: Path) -> bool:
     return (real / MARK).exists() or {path.name for path in real.iterdir()} <= {"lost+found"}
 
 
-def _units() -> Iterator[Finding]:
+def _units() -> Iterator[MachineFinding]:
     return unit_names.conflicts((STORE, ALERTS), "to keep it, use another machine")
 
 
-def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:
+def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
     free = host.free_mib(host.existing_parent(real))
     # A change of an installed monitor may fix a full disk, for example a shorter retention.
     if not ours and free < _FREE_MIB:
-        yield Finding(
+        yield MachineFinding(
             f"only {free} MiB are free for {options.data}",
             by_hand(Action.FREE_DISK, f"free at least {_FREE_MIB} MiB"),
         )
     if not (ours or host.has_inodes(real)):
-        yield Finding(
+        yield MachineFinding(
             f"the disk of {options.data} is out of inodes",
             by_hand(Action.FREE_DISK, write_errors.free_inodes(options.data)),
         )

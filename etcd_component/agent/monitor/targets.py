@@ -25,7 +25,7 @@ _LINE = re.compile(
 
 
 @dataclass(frozen=True)
-class Target:
+class ScrapeTarget:
     """A scraped server."""
 
     address: str
@@ -36,10 +36,10 @@ class Target:
     error: str
 
 
-def parse(text: str) -> list[Target]:
+def parse(text: str) -> list[ScrapeTarget]:
     """Parse the output of VictoriaMetrics for `/targets`; sorted by address."""
     targets = [
-        Target(match["address"], match["state"] == "up", int(match["tried"]), match["error"])
+        ScrapeTarget(match["address"], match["state"] == "up", int(match["tried"]), match["error"])
         for match in _LINE.finditer(text)
     ]
     return sorted(targets, key=lambda target: target.address)

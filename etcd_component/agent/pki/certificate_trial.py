@@ -10,7 +10,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.start import repair_is_requested
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
@@ -140,7 +140,7 @@ def dropped_authorities(present: str, new: str) -> list[str]:
 def _members_to_check(instance: Instance) -> list[Peer]:
     """All members; this one only if it is running."""
     try:
-        members = Client(instance.paths.pki).members(instance.peer_url)
+        members = EtcdClient(instance.paths.pki).members(instance.peer_url)
     except ApiError:
         own = [Peer(instance.name, instance.peer_url)]
         return [*(own if systemd.is_active(instance.paths.unit) else []), *instance.known_peers()]
@@ -151,7 +151,7 @@ def _attempt(pki: Path, url: str) -> ApiError | None:
     """Why a connection with the files in `pki` fails; None if the member accepts it."""
     # A new client each time: a connection that is already open proves nothing.
     try:
-        Client(pki, _SECONDS).text(url, "/version")
+        EtcdClient(pki, _SECONDS).text(url, "/version")
     except ApiError as error:
         return error
     return None

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
 
@@ -79,12 +79,12 @@ def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
     return True
 
 
-def rejecting_peers(instance: Instance, client: Client) -> list[str]:
+def rejecting_peers(instance: Instance, client: EtcdClient) -> list[str]:
     """The names of the peers that reject this member's certificate."""
     return [peer.name for peer in record.peers(instance) if _rejects(client, peer.url)]
 
 
-def _rejects(client: Client, url: str) -> bool:
+def _rejects(client: EtcdClient, url: str) -> bool:
     try:
         client.versions(url)
     except ApiError as error:

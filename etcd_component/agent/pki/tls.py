@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import failed_join, own_files, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import (
@@ -84,7 +84,7 @@ def run(run: Run[TlsOptions]) -> None:
     instance = Instance.find(paths)
     if instance and expired_ca.restart_if_locked_out(instance, node_state.read(paths)):
         # The next steps may need a quorum, to remove a lost member or to add a new one.
-        readiness.takes_part_within(instance, Client(paths.pki), run.waits.new_ca)
+        readiness.takes_part_within(instance, EtcdClient(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     if revoked and hold_file.read(paths).serials:
         revoked += ", except the certificates that a handover holds"
@@ -104,7 +104,7 @@ def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> 
     if (
         instance
         and not is_same
-        and not failed_join.objection(instance, state, Client(paths.pki), Client(new))
+        and not failed_join.objection(instance, state, EtcdClient(paths.pki), EtcdClient(new))
     ):
         return True
     has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths, state)

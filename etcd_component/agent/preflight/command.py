@@ -23,7 +23,7 @@ from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
 from etcd_component.shared.io.output import print_json, refuse, say, warn, warnings
-from etcd_component.shared.machine.finding import Finding, Remark, listed
+from etcd_component.shared.machine.finding import MachineFinding, Remark, listed
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightCommandOptions, PreflightOptions
 
-    _Check = Callable[[Subject], Iterable[Union[Finding, Remark]]]
+    _Check = Callable[[Subject], Iterable[Union[MachineFinding, Remark]]]
 
 _CHECKS: tuple[_Check, ...] = (
     diagnosis.causes,
@@ -81,7 +81,7 @@ def run(run: Run[PreflightCommandOptions]) -> None:
         conclude(subject, findings, with_json=run.options.json)
 
 
-def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[Finding]:
+def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[MachineFinding]:
     """Run these checks or all, and print warnings. No network requests except to peers."""
     findings = []
     for check in checks or _CHECKS:
@@ -93,7 +93,7 @@ def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[Finding]:
     return findings
 
 
-def conclude(subject: Subject, findings: list[Finding], *, with_json: bool = False) -> None:
+def conclude(subject: Subject, findings: list[MachineFinding], *, with_json: bool = False) -> None:
     """Print that the preflight passed. Raises Refusal if there are findings.
 
     `with_json` also prints the result for `etcd-cluster preflight`.

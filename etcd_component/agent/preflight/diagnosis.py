@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.probes import survey
-from etcd_component.agent.probes.target import Target
+from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.shared.diagnosis.causes import diagnose
-from etcd_component.shared.machine.finding import Finding, Remark, in_sentences
+from etcd_component.shared.machine.finding import MachineFinding, Remark, in_sentences
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
 
 
-def causes(subject: Subject) -> Iterator[Finding | Remark]:
+def causes(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The probes show nothing that would keep a new member from working."""
     target = _target(subject)
     readings = survey.take(target)
@@ -24,15 +24,15 @@ def causes(subject: Subject) -> Iterator[Finding | Remark]:
         yield Remark(f"the probe {each.probe} has no result ({each.reason}), so that is unchecked")
     for cause in diagnose({target.name: readings}):
         problem = cause.problem if cause.member == target.name else cause.line
-        finding = Finding(problem, cause.remedy)
+        finding = MachineFinding(problem, cause.remedy)
         # The update of a member may be the cure.
         yield Remark(in_sentences(finding)) if cause.is_note or subject.has_joined else finding
 
 
-def _target(subject: Subject) -> Target:
+def _target(subject: Subject) -> ProbeTarget:
     options = subject.options
     host = f"[{options.address}]" if ":" in options.address else options.address
-    return Target(
+    return ProbeTarget(
         subject.paths,
         options.name,
         subject.data,

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import required_disks
 from etcd_component.agent.system import host, mounts
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,7 +20,7 @@ _LEAST_MIB = 512
 _VOLATILE = {"tmpfs", "ramfs"}
 
 
-def room(subject: Subject) -> Iterator[Finding | Remark]:
+def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The data directory has free space."""
     if mounts.missing(subject.data):
         return  # This would measure the disk below.
@@ -31,10 +31,10 @@ def room(subject: Subject) -> Iterator[Finding | Remark]:
         words = f"free at least {_LEAST_MIB} MiB (twice the quota is a good size)"
         fix = by_hand(Action.FREE_DISK, words, subject.options.name)
         # A change of a member may fix a full disk, for example a higher etcd_repair.
-        yield Remark(problem) if subject.has_joined else Finding(problem, fix)
+        yield Remark(problem) if subject.has_joined else MachineFinding(problem, fix)
 
 
-def kind(subject: Subject) -> Iterator[Finding | Remark]:
+def kind(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The data is not on a file system in memory, which a reboot would empty."""
     name = host.file_system_type(subject.real)
     if name not in _VOLATILE:
@@ -43,16 +43,16 @@ def kind(subject: Subject) -> Iterator[Finding | Remark]:
     if subject.has_joined:
         yield Remark(f"{problem}; the member is lost then")
     else:
-        yield Finding(
+        yield MachineFinding(
             problem,
             Remedy(
                 "set {data} to a directory on a disk",
-                data=Edit("etcd_data", Change.SET, subject.options.name),
+                data=Edit("etcd_data", EditKind.SET, subject.options.name),
             ),
         )
 
 
-def mounted(subject: Subject) -> Iterator[Finding | Remark]:
+def mounted(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The disks of the data, the configuration and the programs are mounted."""
     missing = required_disks.missing(subject.paths, subject.options.data)
     if missing is None:
@@ -62,10 +62,10 @@ def mounted(subject: Subject) -> Iterator[Finding | Remark]:
         # Its claim installs the agent, which holds etcd back. The steps that need the disk refuse.
         yield Remark(str(missing))
     else:
-        yield Finding(missing.problem, missing.fix())
+        yield MachineFinding(missing.problem, missing.fix())
 
 
-def quota(subject: Subject) -> Iterator[Finding | Remark]:
+def quota(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The disk has room for a database of the size of its quota.
 
     The default quota is only a warning: it is as large as the whole disk of many cloud machines.
@@ -94,11 +94,11 @@ def quota(subject: Subject) -> Iterator[Finding | Remark]:
                 )
             )
         else:
-            yield Finding(
+            yield MachineFinding(
                 problem,
                 Remedy(
                     "lower {quota}, or set {etcd_data} to a directory on a larger disk",
-                    quota=Edit("etcd_quota", Change.SET),
+                    quota=Edit("etcd_quota", EditKind.SET),
                 ),
             )
     elif mib > free and not subject.has_joined:

@@ -11,7 +11,7 @@ from etcd_component.agent.member import software
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +22,7 @@ CONFIGURATION = Path("/etc/fapolicyd")
 _RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)\s*$", re.MULTILINE)
 
 
-def programs(subject: Subject) -> Iterator[Finding | Remark]:
+def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Etcd's user may run etcd, and the users of the exporter and the relay may run the agent."""
     if not _is_enforcing():
         return
@@ -48,7 +48,7 @@ def programs(subject: Subject) -> Iterator[Finding | Remark]:
     )
     # An adopted member has run another program so far.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
-        yield Finding(f"{problem}, so etcd would not start", fix)
+        yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:
         failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
         yield Remark(f"{problem}, so {failing} may fail; " + fix)

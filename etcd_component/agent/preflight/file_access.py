@@ -7,12 +7,12 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
 from etcd_component.shared.io import write_errors
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.machine.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
 if TYPE_CHECKING:
@@ -31,21 +31,21 @@ _PROGRAMS_MIB = 150
 """The space for an archive and its unpacked programs, in MiB."""
 
 
-def hidden(subject: Subject) -> Iterator[Finding]:
+def hidden(subject: Subject) -> Iterator[MachineFinding]:
     """The unit's sandbox does not hide the data directory, not even through a link."""
     if problem := _hidden_step(subject.data):
-        yield Finding(
+        yield MachineFinding(
             problem,
             Remedy(
                 "set {data} to a directory outside {hidden}; no symbolic link may lead there"
                 " either",
-                data=Edit("etcd_data", Change.SET, subject.options.name),
+                data=Edit("etcd_data", EditKind.SET, subject.options.name),
                 hidden=", ".join(_HIDDEN),
             ),
         )
 
 
-def hidden_program(subject: Subject) -> Iterator[Finding | Remark]:
+def hidden_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Nor does it hide a preinstalled etcd, which may be a link into a home directory."""
     etcd = software.system_program("etcd") if subject.options.method == "preinstalled" else ""
     if etcd and (problem := _hidden_step(Path(etcd))):
@@ -60,7 +60,7 @@ def hidden_program(subject: Subject) -> Iterator[Finding | Remark]:
             fix = by_hand(
                 Action.OTHER, f"make {Path(etcd).parent} a real directory, with a copy of etcd"
             )
-        yield Remark(problem + "; " + fix) if subject.has_joined else Finding(problem, fix)
+        yield Remark(problem + "; " + fix) if subject.has_joined else MachineFinding(problem, fix)
 
 
 def _hidden_step(target: Path) -> str:
@@ -76,7 +76,7 @@ def _hidden_step(target: Path) -> str:
     return ""
 
 
-def reachable(subject: Subject) -> Iterator[Finding]:
+def reachable(subject: Subject) -> Iterator[MachineFinding]:
     """The user etcd can enter all directories on the paths that it needs."""
     ways = {target: host.visited(target) for target in (subject.paths.etc, VERSIONS)}
     if not any(hidden(subject)):
@@ -102,7 +102,7 @@ def reachable(subject: Subject) -> Iterator[Finding]:
             other = (
                 Text(", or set {etcd_data} to another directory") if target == subject.data else ""
             )
-            yield Finding(
+            yield MachineFinding(
                 f"the user etcd cannot {verb} {path} ({_rights(Path(path))}), which is on the path"
                 f" to {target}",
                 Remedy(
@@ -135,7 +135,7 @@ def _rights(path: Path) -> str:
     return f"mode {status.st_mode & 0o7777:o}, owner {service_account.name_of(status.st_uid)}"
 
 
-def system(subject: Subject) -> Iterator[Finding]:
+def system(subject: Subject) -> Iterator[MachineFinding]:
     """The system directories for the installation exist and are writable."""
     desired = {
         PROGRAM.parent: "etcd-node must be installed",
@@ -149,7 +149,7 @@ def system(subject: Subject) -> Iterator[Finding]:
         there = host.existing_parent(path)
         below = there / path.relative_to(there).parts[0] if path != there else there
         if os.path.lexists(below) and not below.is_dir():
-            yield Finding(
+            yield MachineFinding(
                 f"{below} is not a directory, but {what} there",
                 by_hand(Action.OTHER, "move it away"),
             )
@@ -165,10 +165,10 @@ def system(subject: Subject) -> Iterator[Finding]:
             else f"if `lsattr -d {quote(str(path))}` shows `i`, run `chattr -i {quote(str(path))}`;"
             " else check its mount",
         )
-        yield Finding(f"{path} is not writable, but {what} there{how}", fix)
+        yield MachineFinding(f"{path} is not writable, but {what} there{how}", fix)
 
 
-def programs(subject: Subject) -> Iterator[Finding]:
+def programs(subject: Subject) -> Iterator[MachineFinding]:
     """Programs can be installed and run: enough space, and not mounted with noexec."""
     directories = [PROGRAM.parent]
     if subject.options.method in {"archive", "upload"}:
@@ -177,12 +177,12 @@ def programs(subject: Subject) -> Iterator[Finding]:
         free = host.free_mib(there)
         is_there = subject.has_joined or (version and (VERSIONS / version).is_dir())
         if not (is_there or host.has_inodes(there)):
-            yield Finding(
+            yield MachineFinding(
                 f"the disk of {there}, where etcd's programs are installed, is out of inodes",
                 by_hand(Action.FREE_DISK, write_errors.free_inodes(there), subject.options.name),
             )
         if free < _PROGRAMS_MIB and not is_there:
-            yield Finding(
+            yield MachineFinding(
                 f"only {free} MiB are free in {there}, where etcd's programs are installed",
                 by_hand(
                     Action.FREE_DISK, f"free at least {_PROGRAMS_MIB} MiB", subject.options.name
@@ -191,7 +191,7 @@ def programs(subject: Subject) -> Iterator[Finding]:
     for directory in directories:
         mount = host.mount_of(Path(os.path.realpath(host.existing_parent(directory))))
         if mount and "noexec" in mount.options:
-            yield Finding(
+            yield MachineFinding(
                 f"{mount.point} is mounted with noexec, so no program can run from {directory}",
                 Remedy(
                     "run {remount}, and {keep}",

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.agent.preflight import ufw
 from etcd_component.agent.preflight.firewalld import Firewalld, UnreadableError
-from etcd_component.agent.preflight.inbound import SOURCE, Block, Origin
+from etcd_component.agent.preflight.inbound import SOURCE, Block, PacketOrigin
 from etcd_component.agent.system import host, process, resolver
 from etcd_component.shared.machine.finding import Remark
 from etcd_component.shared.members.peer import parse_peers
@@ -68,7 +68,9 @@ def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[Remark]:
 
 
 def _shut_out(
-    block_of: Callable[[Origin, Sequence[int]], Block | None], own: str, callers: Sequence[_Caller]
+    block_of: Callable[[PacketOrigin, Sequence[int]], Block | None],
+    own: str,
+    callers: Sequence[_Caller],
 ) -> Iterator[Remark]:
     """Yield one warning for all callers that the same command admits."""
     groups: dict[tuple[Block, bool], dict[str, str]] = {}
@@ -95,7 +97,7 @@ def _for_each(command: str, sources: Sequence[str]) -> str:
     return f"`{command}` with the {SOURCE} of each one on another machine"
 
 
-def _origins(caller: str, own: str) -> Iterator[Origin]:
+def _origins(caller: str, own: str) -> Iterator[PacketOrigin]:
     """Yield the ways from the host `caller` to the host `own`, which is this machine."""
     here = host.own_addresses()
     sources = resolver.look_up(caller) if caller else [""]
@@ -105,7 +107,7 @@ def _origins(caller: str, own: str) -> Iterator[Origin]:
         destination = advertised if advertised in here else ""
         for source in sources or ():
             if not source or ((":" in source) == (":" in advertised) and source not in here):
-                yield Origin(family, source, destination, _interface(source, destination))
+                yield PacketOrigin(family, source, destination, _interface(source, destination))
 
 
 def _interface(source: str, destination: str) -> str:

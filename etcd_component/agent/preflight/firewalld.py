@@ -7,7 +7,14 @@ import re
 import socket
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.agent.preflight.inbound import SOURCE, Block, Origin, contains, covers, named
+from etcd_component.agent.preflight.inbound import (
+    SOURCE,
+    Block,
+    PacketOrigin,
+    contains,
+    covers,
+    named,
+)
 from etcd_component.agent.system import process
 from etcd_component.shared.values.parsing import captured
 
@@ -63,7 +70,7 @@ class _Configuration:
         self._default_zone = default_zone
         self._answers: dict[str, str] = {}
 
-    def denials(self, origin: Origin, ports: Sequence[int]) -> dict[_Verdict, list[int]]:
+    def denials(self, origin: PacketOrigin, ports: Sequence[int]) -> dict[_Verdict, list[int]]:
         """Return the closed ports by what closes them."""
         denials: dict[_Verdict, list[int]] = {}
         for port in sorted(ports):
@@ -74,7 +81,7 @@ class _Configuration:
                     denials.setdefault(each, []).append(port)
         return denials
 
-    def _zones(self, origin: Origin) -> list[_Section]:
+    def _zones(self, origin: PacketOrigin) -> list[_Section]:
         """Return the zone that the packets meet, then others that an unknown source may meet."""
         zones = self._listed("zone", "--list-all-zones")
         by_source = [
@@ -101,7 +108,7 @@ class _Configuration:
         entries = (each for source in zone.words("sources") for each in self._entries(source))
         return any((":" in each) == (family == "ipv6") or _MAC.fullmatch(each) for each in entries)
 
-    def _verdict(self, zone: _Section, origin: Origin, port: int) -> _Verdict:
+    def _verdict(self, zone: _Section, origin: PacketOrigin, port: int) -> _Verdict:
         """Apply the early policies, the zone's rules, the late policies, and the zone's target."""
         policies = [
             policy
@@ -119,7 +126,9 @@ class _Configuration:
                 return _Verdict(each.words("target") == ["ACCEPT"], each)
         return _Verdict(zone.words("target") == ["ACCEPT"], zone)
 
-    def _matches(self, section: _Section, origin: Origin, port: int) -> Iterator[tuple[int, bool]]:
+    def _matches(
+        self, section: _Section, origin: PacketOrigin, port: int
+    ) -> Iterator[tuple[int, bool]]:
         """Yield the priority of each rule that matches, and whether it accepts."""
         if self._opens(section, origin, port):
             yield 0, True
@@ -131,7 +140,7 @@ class _Configuration:
             if is_addressed and self._is_for_port(rule, origin, port):
                 yield int(captured(r' priority="(-?\d+)"', rule) or 0), accepts
 
-    def _is_for_origin(self, rule: str, origin: Origin, *, if_unknown: bool) -> bool:
+    def _is_for_origin(self, rule: str, origin: PacketOrigin, *, if_unknown: bool) -> bool:
         ends = re.findall(r' (source|destination) (not )?(\w+)="([^"]*)"', rule, re.IGNORECASE)
         for end, negated, kind, value in ends:
             address = origin.source if end == "source" else origin.destination
@@ -141,7 +150,7 @@ class _Configuration:
                 return False
         return captured(r' family="(\w+)"', rule) in {"", origin.family}
 
-    def _is_for_port(self, rule: str, origin: Origin, port: int) -> bool:
+    def _is_for_port(self, rule: str, origin: PacketOrigin, port: int) -> bool:
         if service := captured(r' service name="([^"]*)"', rule):
             return self._opens(self._info("service", service), origin, port)
         if match := re.search(r' port port="([^"]*)" protocol="(\w+)"', rule):
@@ -150,7 +159,7 @@ class _Configuration:
             return protocol in _TCP
         return not re.search(" (source-port|icmp-type) ", rule)
 
-    def _opens(self, section: _Section, origin: Origin, port: int, *seen: str) -> bool:
+    def _opens(self, section: _Section, origin: PacketOrigin, port: int, *seen: str) -> bool:
         """Return whether a section lists the port, itself or in one of its services."""
         limits = [each.partition(":")[2] for each in section.words("destination")]
         is_here = not limits or any(contains(each, origin.destination) for each in limits)
@@ -200,7 +209,7 @@ class Firewalld:
         done = process.run("firewall-cmd", "--get-default-zone", seconds=_SECONDS)
         return cls(done.out.strip()) if done.ok and done.out.strip() else None
 
-    def block(self, origin: Origin, ports: Sequence[int]) -> Block | None:
+    def block(self, origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
         """Return what is closed of these ports; None if all are open. Raises UnreadableError."""
         now, later = (each.denials(origin, ports) for each in (self._runtime, self._permanent))
         if not (now or later):
@@ -223,7 +232,7 @@ class Firewalld:
         )
 
 
-def _options(denial: _Verdict, origin: Origin, ports: Sequence[int]) -> Iterator[str]:
+def _options(denial: _Verdict, origin: PacketOrigin, ports: Sequence[int]) -> Iterator[str]:
     """Yield the options that overrule a denial for one source.
 
     They add no source to a zone, because that would change the caller's access to other ports.

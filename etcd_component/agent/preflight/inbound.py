@@ -14,7 +14,7 @@ SOURCE = "ADDRESS"
 """A command has this word in the place of the caller's address."""
 
 
-class Origin(NamedTuple):
+class PacketOrigin(NamedTuple):
     """Describes how a caller's packets arrive at this machine.
 
     An empty address is unknown. It matches each rule that allows some address, and no rule that

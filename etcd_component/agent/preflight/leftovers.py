@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.agent.member import boot_drop_in, relay, unit_pin, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ _DECISIVE = re.compile(
 """Settings that change what the unit starts, whether it starts, or as which user."""
 
 
-def user(_subject: Subject) -> Iterator[Finding]:
+def user(_subject: Subject) -> Iterator[MachineFinding]:
     """The user and group are not root by another name. Other problems are fixed later."""
     numbers = {"user": privileges.user(SERVICE_USER).uid}
     with contextlib.suppress(KeyError):
@@ -47,7 +47,7 @@ def user(_subject: Subject) -> Iterator[Finding]:
         if number == 0:
             # usermod refuses while root has processes, and `userdel -r` may delete root's home.
             editor = "vipw" if what == "user" else "vigr"
-            yield Finding(
+            yield MachineFinding(
                 f"the {what} {SERVICE_USER} has the ID 0, so etcd would run with root's privileges",
                 by_hand(
                     Action.OTHER, f"remove or rename that {what} with `{editor}` and `{editor} -s`"
@@ -55,7 +55,7 @@ def user(_subject: Subject) -> Iterator[Finding]:
             )
 
 
-def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
+def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """No drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
@@ -65,7 +65,7 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
         keys = settings(files.read_text(path))
         decisive = [key for key in keys if _DECISIVE.fullmatch(key)]
         if decisive and not subject.has_joined:
-            yield Finding(
+            yield MachineFinding(
                 f"{path} would change how {unit} starts ({', '.join(decisive)})",
                 _without(path, unit, subject.options.name),
             )

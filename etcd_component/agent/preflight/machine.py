@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, packages, process
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 
@@ -28,16 +28,16 @@ _LATE = 5
 _EARLY, _A_LITTLE_EARLY = 900, 120
 
 
-def system() -> Iterator[Finding]:
+def system() -> Iterator[MachineFinding]:
     """The machine has systemd and the required programs."""
     if not _SYSTEMD.is_dir():
-        yield Finding(
+        yield MachineFinding(
             "systemd is not the init system",
             by_hand(Action.OTHER, "use a machine that runs systemd"),
         )
     missing = [name for name in _NEEDED if not process.exists(name)]
     if missing:
-        yield Finding(
+        yield MachineFinding(
             f"these programs are missing: {' '.join(missing)}",
             by_hand(
                 Action.OTHER,
@@ -46,18 +46,18 @@ def system() -> Iterator[Finding]:
         )
 
 
-def programs(subject: Subject) -> Iterator[Finding]:
+def programs(subject: Subject) -> Iterator[MachineFinding]:
     """The required programs are installed, and etcd too if it is preinstalled."""
     yield from system()
     if host.architecture() not in {"amd64", "arm64"}:
-        yield Finding(
+        yield MachineFinding(
             f"etcd has no release for the architecture {host.architecture()}",
             by_hand(Action.OTHER, "use an x86_64 or aarch64 machine"),
         )
     if subject.options.method == "preinstalled":
         for name in ("etcd", "etcdctl"):
             if not software.system_program(name):
-                yield Finding(
+                yield MachineFinding(
                     Text(
                         "{etcd_install} is preinstalled, but `{name}` is not on root's PATH",
                         name=name,
@@ -69,7 +69,7 @@ def programs(subject: Subject) -> Iterator[Finding]:
                 )
 
 
-def age(subject: Subject) -> Iterator[Finding | Remark]:
+def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The program for encrypted backups is installed, or the update can install it."""
     if not subject.options.needs_age or process.exists("age"):
         return
@@ -81,10 +81,12 @@ def age(subject: Subject) -> Iterator[Finding | Remark]:
             " update fails; " + packages.WAYS_TO_AGE
         )
     elif not is_available:
-        yield Finding(f"{problem} and not in any configured repository", packages.WAYS_TO_AGE)
+        yield MachineFinding(
+            f"{problem} and not in any configured repository", packages.WAYS_TO_AGE
+        )
 
 
-def upload(subject: Subject) -> Iterator[Finding]:
+def upload(subject: Subject) -> Iterator[MachineFinding]:
     """The upload directory, which is the login's home, is not writable for all users."""
     here = Path.cwd()
     # A home that is closed to root is reported before an upload.
@@ -93,13 +95,13 @@ def upload(subject: Subject) -> Iterator[Finding]:
         # Other programs need a directory such as /tmp as it is.
         is_shared = here.stat().st_mode & stat.S_ISVTX
         fix = "give the login its own home" if is_shared else f"run `chmod o-w {quote(str(here))}`"
-        yield Finding(
+        yield MachineFinding(
             f"every user can write to {here}, where archives are uploaded",
             by_hand(Action.OTHER, f"{fix}, or use another login"),
         )
 
 
-def clock(subject: Subject) -> Iterator[Finding | Remark]:
+def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The clock agrees with that of the machine that runs Pulumi.
 
     Since this holds for all nodes, their clocks agree too. Certificates are dated by that clock.
@@ -115,7 +117,7 @@ def clock(subject: Subject) -> Iterator[Finding | Remark]:
             if behind > 0
             else f"the clock is {-behind} s ahead of the machine that runs Pulumi"
         )
-        yield Finding(problem, ruling.named(ruling.remedy))
+        yield MachineFinding(problem, ruling.named(ruling.remedy))
     elif behind < -_A_LITTLE_EARLY:
         yield Remark(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member.unit_names import PACKAGES_UNIT
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine.dependent_units import CONFLICTS, running_with
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
 
 
-def dependent_units(subject: Subject) -> Iterator[Finding | Remark]:
+def dependent_units(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Only a new member is refused, and only if its start would stop a running unit.
 
     A member must stay open to updates, which may be its repair.

@@ -9,12 +9,12 @@ import sys
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.etcd.own_address import WILDCARDS
 from etcd_component.agent.system import host, systemd, tcp
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def address(subject: Subject) -> Iterator[Finding | Remark]:
+def address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The address that the other members use is on this machine, or is forwarded to it."""
     desired = subject.options.address
     if not desired:
@@ -35,12 +35,12 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
     resolved = tcp.addresses_of(desired)
     loopback = [address for address in resolved if ipaddress.ip_address(address).is_loopback]
     if not resolved:
-        yield Finding(
+        yield MachineFinding(
             f"the name {desired} cannot be resolved here",
             by_hand(Action.OTHER, "add it to the DNS, or to /etc/hosts on every node"),
         )
     elif loopback:
-        yield Finding(
+        yield MachineFinding(
             f"the name {desired} resolves to {loopback[0]} on this machine, not to the address that"
             " the other members use",
             _without_loopback(desired, loopback[0]),
@@ -63,23 +63,23 @@ def _without_loopback(name: str, loopback: str) -> Remedy:
     return by_hand(Action.OTHER, fix)
 
 
-def listen_address(subject: Subject) -> Iterator[Finding]:
+def listen_address(subject: Subject) -> Iterator[MachineFinding]:
     """The further address to listen on is on this machine, or etcd would not start."""
     desired = tcp.plain(subject.options.listen_address)
     if not desired or desired in host.own_addresses():
         return
     address = ipaddress.ip_address(desired)
     if not (address.is_unspecified or address.is_loopback):
-        yield Finding(
+        yield MachineFinding(
             f"the listen address {desired} is not on this machine",
             Remedy(
                 'correct {listen_address}; "0.0.0.0" covers addresses that come and go',
-                listen_address=Edit("etcd_listen_address", Change.SET, subject.options.name),
+                listen_address=Edit("etcd_listen_address", EditKind.SET, subject.options.name),
             ),
         )
 
 
-def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding | Remark]:
+def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[MachineFinding | Remark]:
     desired, listen = subject.options.address, subject.options.listen_address
     own = host.own_addresses()
     if {tcp.plain(address) for address in resolved} & set(own):
@@ -115,7 +115,7 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding 
             " interface may be missing until a reboot. Otherwise, {fix}",
             fix=fix,
         )
-    yield Finding(
+    yield MachineFinding(
         problem,
         by_hand(
             Action.DECIDE,
@@ -136,7 +136,7 @@ def _lacks_private_network(address: str) -> bool:
     return not any(mask and number & mask == destination for destination, mask in routes)
 
 
-def source_address(subject: Subject) -> Iterator[Finding | Remark]:
+def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """The certificate has the addresses that connections to peer ports come from.
 
     etcd rejects all others (`checkCertSAN` in `client/pkg/transport`). The kernel does not choose a
@@ -162,11 +162,11 @@ def source_address(subject: Subject) -> Iterator[Finding | Remark]:
     )
     fix = Remedy(
         "add {listed} to {cert_names} of this {host}",
-        cert_names=Edit("etcd_cert_names", Change.SET, subject.options.name),
+        cert_names=Edit("etcd_cert_names", EditKind.SET, subject.options.name),
         listed=listed,
     )
     if not subject.has_joined or subject.moves_from:
-        yield Finding(problem, fix)
+        yield MachineFinding(problem, fix)
     elif options.peers:
         # Only a command line with the peers has the certificate's names too.
         yield Remark(Text("{problem}; {fix}", problem=problem, fix=fix))
@@ -179,7 +179,7 @@ def _matching(name: str, sources: set[str]) -> set[str]:
     return sources.intersection(tcp.addresses_of(name))
 
 
-def ports(subject: Subject) -> Iterator[Finding]:
+def ports(subject: Subject) -> Iterator[MachineFinding]:
     """The ports are free, or in use by this instance's own etcd."""
     if subject.is_adopted:
         return
@@ -193,7 +193,7 @@ def ports(subject: Subject) -> Iterator[Finding]:
         if not holder:
             holder = f"the unit {subject.paths.unit}, which does not belong to this instance"
             fix += Text(", and another name for the cluster ({etcd_cluster})")
-        yield Finding(f"the {what} port {port} is in use by {holder}", fix)
+        yield MachineFinding(f"the {what} port {port} is in use by {holder}", fix)
 
 
 def exporter_port(subject: Subject) -> Iterator[Remark]:

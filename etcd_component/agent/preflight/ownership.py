@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Change, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.claiming import (
-    Use,
+    MachineUse,
     another_directory,
     data_conflicts,
     foreign_data,
@@ -20,7 +20,7 @@ from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.machine import monitor_paths
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.shared.machine.paths import (
     FINAL_SNAPSHOTS,
@@ -37,35 +37,35 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
 
 
-def holder(subject: Subject) -> Iterator[Finding]:
+def holder(subject: Subject) -> Iterator[MachineFinding]:
     """No other instance uses this machine, and the data directory is unchanged."""
-    if isinstance(subject.holding, Finding):
+    if isinstance(subject.holding, MachineFinding):
         yield subject.holding
-    if subject.holding != Use.OURS or subject.is_corrected:
+    if subject.holding != MachineUse.OURS or subject.is_corrected:
         return
     claimed, name = subject.claimed, subject.options.name
     if not subject.state.has_membership or claimed is None or not claimed.data:
         return
     if claimed.data != subject.options.data:
-        yield Finding(
+        yield MachineFinding(
             f"{name} has its data in {claimed.data}",
             Remedy(
                 "restore {edit}; changing it to {data} does not move the data",
-                edit=Edit("etcd_data", Change.REVERT, subject.options.name),
+                edit=Edit("etcd_data", EditKind.REVERT, subject.options.name),
                 data=subject.data,
             ),
         )
     elif claimed.real_data != str(subject.real) and (missing := mounts.missing(subject.data)):
-        yield Finding(missing.problem, missing.fix())
+        yield MachineFinding(missing.problem, missing.fix())
     elif claimed.real_data != str(subject.real):
-        yield Finding(
+        yield MachineFinding(
             f"{subject.data} resolves to {subject.real} now, but {name} has its data in"
             f" {claimed.real_data}",
             by_hand(Action.OTHER, "restore the link or the mount"),
         )
 
 
-def moved_data(subject: Subject) -> Iterator[Finding]:
+def moved_data(subject: Subject) -> Iterator[MachineFinding]:
     """A member with a new address has its data here."""
     options = subject.options
     if not (options.moved_from and subject.moves_from):
@@ -73,7 +73,7 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
     record = data_owner.read(subject.real)
     is_own = names_instance(record, options.cluster, options.name, options.owner)
     if not (is_own and holds_member(subject.real)):
-        yield Finding(
+        yield MachineFinding(
             f"{options.name} was a member on {options.moved_from}, and its data is not in"
             f" {subject.data} here",
             by_hand(
@@ -86,7 +86,7 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
         )
 
 
-def other_claims(subject: Subject) -> Iterator[Finding]:
+def other_claims(subject: Subject) -> Iterator[MachineFinding]:
     """No other cluster on this machine has claimed the same port or directory.
 
     Its claim counts even if etcd is not running yet.
@@ -103,7 +103,7 @@ def other_claims(subject: Subject) -> Iterator[Finding]:
         yield from _shared_by_another_name(subject)
 
 
-def _shared_by_another_name(subject: Subject) -> Iterator[Finding]:
+def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
     """No link or bind mount makes the data overlap with a directory that has another use.
 
     The inventory and `data_conflicts` compare only names. A removal would delete both directories.
@@ -122,24 +122,24 @@ def _shared_by_another_name(subject: Subject) -> Iterator[Finding]:
         return  # That has a finding of its own.
     for directory, use in uses.items():
         if directory and host.overlap(subject.real, directory):
-            yield Finding(
+            yield MachineFinding(
                 f"{subject.data} overlaps with {directory}, which holds {use}",
                 another_directory(subject.options.name),
             )
 
 
-def data(subject: Subject) -> Iterator[Finding]:
+def data(subject: Subject) -> Iterator[MachineFinding]:
     """The data directory is allowed, and its data belongs to this instance."""
     real = subject.real
     if wrong := data_directory.system_directory(subject.data, real):
         yield wrong
     elif real.exists() and not real.is_dir():
-        yield Finding(f"{real} is not a directory", another_directory(subject.options.name))
+        yield MachineFinding(f"{real} is not a directory", another_directory(subject.options.name))
     elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(real):
         yield from _data_of_another(subject)
 
 
-def _data_of_another(subject: Subject) -> Iterator[Finding]:
+def _data_of_another(subject: Subject) -> Iterator[MachineFinding]:
     """Report foreign data. After a reinstalled system disk, the data may be this instance's own."""
     options, lines = subject.options, data_owner.read(subject.real)
     held = subject.held
@@ -154,7 +154,7 @@ def _data_of_another(subject: Subject) -> Iterator[Finding]:
         )
 
 
-def units(subject: Subject) -> Iterator[Finding]:
+def units(subject: Subject) -> Iterator[MachineFinding]:
     """No unit of somebody else has the name of one that is to be installed."""
     paths, options = subject.paths, subject.options
     for service in ("fence", *options.services):
@@ -171,7 +171,7 @@ def units(subject: Subject) -> Iterator[Finding]:
         yield found
 
 
-def running_etcd(subject: Subject) -> list[Finding]:
+def running_etcd(subject: Subject) -> list[MachineFinding]:
     """The advice for a machine that fails its preflight because an etcd runs there already.
 
     It precedes the findings, whose fixes would stop that etcd or move its data.
@@ -180,7 +180,7 @@ def running_etcd(subject: Subject) -> list[Finding]:
     if options.adopt or subject.is_ours:
         return []
     return [
-        Finding(
+        MachineFinding(
             f"etcd already runs here ({found.container or found.unit or f'process {found.pid}'})",
             Remedy(
                 "leave it running, and run {inspect} with all its machines. That prints the"

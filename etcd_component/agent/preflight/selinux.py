@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.agent.member import software
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ _NOT_FOR_SERVICES = ("_home_t", "tmp_t", "tmpfs_t", "unlabeled_t")
 """How the types of files from home and temporary directories end."""
 
 
-def program(subject: Subject) -> Iterator[Finding | Remark]:
+def program(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """A preinstalled etcd has a label that systemd can run. The other methods label it."""
     if subject.options.method != "preinstalled" or files.read_text(ENFORCE).strip() != "1":
         return
@@ -35,7 +35,7 @@ def program(subject: Subject) -> Iterator[Finding | Remark]:
     problem = f"{real} has the SELinux type {label}, so systemd cannot start it"
     relabel = Command(f"restorecon -v {quote(str(real))}", subject.options.name)
     fix = Remedy("run {relabel}", relabel=relabel)
-    yield Remark(problem + "; " + fix) if subject.has_joined else Finding(problem, fix)
+    yield Remark(problem + "; " + fix) if subject.has_joined else MachineFinding(problem, fix)
 
 
 def _type_of(path: str) -> str:

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import claiming
-from etcd_component.agent.decide.claiming import Use
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.decide.claiming import MachineUse
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import failed_join
 from etcd_component.agent.probes import data_disk
@@ -17,7 +17,7 @@ from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.values.parsing import value_in
 
@@ -38,7 +38,7 @@ class Subject:
     """The data directory with links resolved."""
     claimed: claim_file.Claim | None
     held: claiming.Held
-    holding: Use | Finding
+    holding: MachineUse | MachineFinding
     """See `claiming.holding`."""
     succeeds: bool = False
     """Whether the instance is installed for another stack, and is adopted from it."""
@@ -55,13 +55,15 @@ class Subject:
         state = node_state.read(paths)
         held, claimed = claim_file.held(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
-        occupant = former_instance(paths, state, options.peers) if other else Use.UNKNOWN
+        occupant = former_instance(paths, state, options.peers) if other else MachineUse.UNKNOWN
         succeeds = bool(options.adopt) and held.name == options.name and held.owner != options.owner
         holding = (
-            Use.OURS if succeeds else claiming.holding(held, options.name, options.owner, occupant)
+            MachineUse.OURS
+            if succeeds
+            else claiming.holding(held, options.name, options.owner, occupant)
         )
         differs = _is_other(claimed, options)
-        is_corrected = holding == Use.OURS and differs and _was_only_tried(paths, state)
+        is_corrected = holding == MachineUse.OURS and differs and _was_only_tried(paths, state)
         real = Path(os.path.realpath(options.data))
         return cls(
             options, paths, state, real, claimed, held, holding, succeeds, differs, is_corrected
@@ -81,14 +83,14 @@ class Subject:
     @property
     def replaces(self) -> bool:
         """Whether the files of a former instance are removed first."""
-        return self.holding in {Use.NEVER_JOINED, Use.REMOVED}
+        return self.holding in {MachineUse.NEVER_JOINED, MachineUse.REMOVED}
 
     @property
     def moves_from(self) -> str:
         """The former address of a member that has a new one in this run; else empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
-        is_member = self.holding == Use.OURS and self.state.has_joined and not self.succeeds
+        is_member = self.holding == MachineUse.OURS and self.state.has_joined and not self.succeeds
         former = self.claimed.address
         return former if is_member and former != self.options.address else ""
 
@@ -107,7 +109,7 @@ class Subject:
     @property
     def is_occupied(self) -> bool:
         """Whether another instance uses the machine, and so perhaps its ports and data."""
-        return isinstance(self.holding, Finding)
+        return isinstance(self.holding, MachineFinding)
 
     @property
     def has_joined(self) -> bool:
@@ -136,23 +138,27 @@ def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bo
 def _was_only_tried(paths: Paths, state: NodeState) -> bool:
     """Whether the instance is a failed attempt that no cluster depends on."""
     instance = Instance.find(paths)
-    return instance is not None and not failed_join.objection(instance, state, Client(paths.pki))
+    return instance is not None and not failed_join.objection(
+        instance, state, EtcdClient(paths.pki)
+    )
 
 
-def former_instance(paths: Paths, state: NodeState, peers: str) -> Use:
+def former_instance(paths: Paths, state: NodeState, peers: str) -> MachineUse:
     """Whether an instance with another number still matters; `peers` are from the command line."""
     if _never_joined(paths, state):
-        return Use.NEVER_JOINED
+        return MachineUse.NEVER_JOINED
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.pki / "server.key"):
-        return Use.UNKNOWN
-    client = Client(paths.pki)
+        return MachineUse.UNKNOWN
+    client = EtcdClient(paths.pki)
     # Without a usable certificate no peer can be queried, so it may still matter.
     if client.fault():
-        return Use.UNKNOWN
+        return MachineUse.UNKNOWN
     if client.takes_part(instance.client_url):
-        return Use.TAKES_PART
-    return Use.REMOVED if is_unknown_to_peers(client, instance, peers) else Use.UNKNOWN
+        return MachineUse.TAKES_PART
+    return (
+        MachineUse.REMOVED if is_unknown_to_peers(client, instance, peers) else MachineUse.UNKNOWN
+    )
 
 
 def _never_joined(paths: Paths, state: NodeState) -> bool:

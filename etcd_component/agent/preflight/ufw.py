@@ -6,7 +6,14 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.agent.preflight.inbound import SOURCE, Block, Origin, contains, covers, named
+from etcd_component.agent.preflight.inbound import (
+    SOURCE,
+    Block,
+    PacketOrigin,
+    contains,
+    covers,
+    named,
+)
 from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import captured
 
@@ -24,7 +31,7 @@ _RULE = re.compile(
 """Action, protocol, port, address, source port, source, two applications, and direction."""
 
 
-class Rule(NamedTuple):
+class UfwRule(NamedTuple):
     """Describes a rule for incoming TCP."""
 
     action: str
@@ -33,7 +40,7 @@ class Rule(NamedTuple):
     source: str
     interface: str
 
-    def matches(self, origin: Origin) -> bool:
+    def matches(self, origin: PacketOrigin) -> bool:
         """Return whether the rule applies to packets of this origin."""
         ends = ((self.source, origin.source), (self.destination, origin.destination))
         return (
@@ -51,10 +58,10 @@ def is_on() -> bool:
     return _setting("ufw/ufw.conf", "ENABLED") == "yes"
 
 
-def rules(port: int) -> list[Rule]:
+def rules(port: int) -> list[UfwRule]:
     """Return the rules for a port in their order. The first one that matches decides."""
     text = "\n".join(files.read_text(ETC / "ufw" / name) for name in ("user.rules", "user6.rules"))
-    found = (Rule(*fields) for fields in _RULE.findall(text))
+    found = (UfwRule(*fields) for fields in _RULE.findall(text))
     return [rule for rule in found if rule.ports == "any" or covers(rule.ports, port)]
 
 
@@ -71,7 +78,7 @@ def ssh_limit() -> str:
     )
 
 
-def block(origin: Origin, ports: Sequence[int]) -> Block | None:
+def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
     """Return what an enabled ufw closes of these ports; None if all are open."""
     default = "allow" if _setting("default/ufw", "DEFAULT_INPUT_POLICY") == "accept" else "deny"
     matching = {port: [rule for rule in rules(port) if rule.matches(origin)] for port in ports}

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from etcd_component.shared.diagnosis.machine_readings import Clock
 
 if TYPE_CHECKING:
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
 
 
-def look(_target: Target) -> Clock:
+def look(_target: ProbeTarget) -> Clock:
     """The time now."""
     return Clock(time.time())

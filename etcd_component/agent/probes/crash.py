@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import disks, required_disks
 from etcd_component.agent.system import mounts, systemd
@@ -86,7 +86,7 @@ class Crash:
             return ""
         fix = Remedy(
             "; raise {rejoin} on its {host} to let it join again (a copy of its data is kept)",
-            rejoin=Edit("etcd_rejoin", Change.RAISE),
+            rejoin=Edit("etcd_rejoin", EditKind.RAISE),
         )
         return Text(
             "does not run: {text}{fix}", text=self.text, fix=fix if self.kind == DATA else ""

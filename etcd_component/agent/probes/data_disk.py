@@ -19,7 +19,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
     from etcd_component.shared.space.disk import Disk
 
 _PATIENCE = 5.0
@@ -28,7 +28,7 @@ _FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
 """The errors of a failed disk, a lost server and a damaged file system."""
 
 
-def look(target: Target) -> DataDisk:
+def look(target: ProbeTarget) -> DataDisk:
     """Whether the disk answers, and how it is mounted. Writes nothing."""
     seen = _listing(target.data)
     if seen.silence or seen.error or target.is_preflight:
@@ -71,12 +71,12 @@ def _listing_error(data: Path, way: list[str]) -> str:
     return ""
 
 
-def space(target: Target) -> tuple[Disk, ...]:
+def space(target: ProbeTarget) -> tuple[Disk, ...]:
     """The disks of a configured instance. The preflight asks for more room than etcd needs."""
     return () if target.is_preflight else disks.of_instance(Instance.load(target.paths))
 
 
-def trial_write(target: Target) -> TrialWrite:
+def trial_write(target: ProbeTarget) -> TrialWrite:
     """How the disk takes writes like etcd's. Only the preflight writes."""
     if not target.is_preflight or mounts.missing(target.data, seconds=mounts.BRIEF):
         return TrialWrite()  # Without its mount, this would measure the disk below.

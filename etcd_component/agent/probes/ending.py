@@ -14,13 +14,13 @@ from etcd_component.shared.diagnosis.machine_readings import (
     OUT_OF_MEMORY,
     SIGNALLED,
     STOPPED,
-    Ending,
+    EtcdEnding,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
 
 _SETTLED = 10
 """Seconds after which a process that is not ready counts as waiting, and no longer as failing."""
@@ -30,25 +30,25 @@ _SYSTEMDS_OWN = 200
 """From this exit status on, systemd could not start the program, and the name says why."""
 
 
-def look(target: Target) -> Ending:
+def look(target: ProbeTarget) -> EtcdEnding:
     """The last ending of an etcd that is down, or that systemd has restarted by itself."""
     name = target.paths.unit
     unit = systemd.known(name) if target.is_member else None
     if unit is None or (unit.is_active and not unit.restarts):
-        return Ending()
+        return EtcdEnding()
     ending = read(systemd.events(name), time.monotonic())
     is_new_process = unit.is_starting and (ending.age >= _SETTLED or not unit.restarts)
     if unit.is_active or is_new_process:
-        return replace(ending, is_overcome=True) if unit.restarts else Ending()
+        return replace(ending, is_overcome=True) if unit.restarts else EtcdEnding()
     # The errors of an etcd that was stopped since may be cured by now.
     last_words = "" if unit.active == "inactive" else crash.in_journal(name).text
     hit_start_limit = ending.hit_start_limit and unit.active == "failed"
     return replace(ending, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
 
 
-def read(events: Iterable[tuple[float, str]], now: float) -> Ending:
+def read(events: Iterable[tuple[float, str]], now: float) -> EtcdEnding:
     """The last ending in systemd's messages about a unit, which come with their times."""
-    ending, is_requested, is_automatic = Ending(), False, False
+    ending, is_requested, is_automatic = EtcdEnding(), False, False
     for when, message in events:
         age = int(now - when)
         if message.startswith("Starting "):
@@ -61,16 +61,18 @@ def read(events: Iterable[tuple[float, str]], now: float) -> Ending:
         elif is_automatic or is_requested:
             continue  # A restart logs a stop too, and a stop may end with a signal.
         elif message.startswith(("Stopping ", "Stopped ")):
-            ending, is_requested = Ending(STOPPED, age=age), True
+            ending, is_requested = EtcdEnding(STOPPED, age=age), True
         elif "result 'oom-kill'" in message:
-            ending = Ending(OUT_OF_MEMORY, age=age)
+            ending = EtcdEnding(OUT_OF_MEMORY, age=age)
         elif exited := _EXIT.search(message):
             code, number, name = exited.groups()
             status = f"{number}/{name}" if int(number) >= _SYSTEMDS_OWN else number
             ending = (
-                Ending(EXITED, status, age) if code == "exited" else Ending(SIGNALLED, name, age)
+                EtcdEnding(EXITED, status, age)
+                if code == "exited"
+                else EtcdEnding(SIGNALLED, name, age)
             )
         elif _SUCCESS.search(message):
             # systemd logs nothing else about these, and does not start etcd again.
-            ending = Ending(EXITED, "0 or on a signal such as TERM", age)
+            ending = EtcdEnding(EXITED, "0 or on a signal such as TERM", age)
     return ending

@@ -6,29 +6,29 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import host, systemd
-from etcd_component.shared.diagnosis.machine_readings import Process
+from etcd_component.shared.diagnosis.machine_readings import EtcdProcess
 from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
 
 GROUPS = Path("/sys/fs/cgroup")
 
 
-def look(target: Target) -> Process:
+def look(target: ProbeTarget) -> EtcdProcess:
     """What systemd and the kernel say about it. Raises Refusal if systemd does not answer."""
     if not target.is_member:
-        return Process()
+        return EtcdProcess()
     unit = systemd.known(target.paths.unit)
     if not unit.main_pid:
-        return Process(target.paths.unit, unit.active)
+        return EtcdProcess(target.paths.unit, unit.active)
     process = host.PROC / str(unit.main_pid)
     # A machine with both versions of control groups has the second one in a subdirectory.
     root = GROUPS / "unified" if (GROUPS / "unified").is_dir() else GROUPS
     group = root / _field(process / "cgroup", "0::/")
     limits = (as_number(_field(group / name, "")) for name in ("memory.high", "memory.max"))
-    return Process(
+    return EtcdProcess(
         target.paths.unit,
         unit.active,
         is_suspended=_field(process / "status", "State:") == "T",

@@ -10,7 +10,7 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client, advance_log
+from etcd_component.agent.etcd.client import EtcdClient, advance_log
 from etcd_component.agent.system import host, systemd
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.etcd_api.metrics import metric_in
@@ -20,7 +20,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
 
 _HISTOGRAM = "etcd_disk_wal_fsync_duration_seconds"
 _LONGEST, _ENOUGH = 4.5, 2.0
@@ -30,7 +30,7 @@ _OVERTIME = 1.5
 _ANSWER, _PAUSE = 1.0, 0.2
 
 
-def look(target: Target) -> Flushes:
+def look(target: ProbeTarget) -> Flushes:
     """Watch until a flush is quick, which on a healthy member is the first one."""
     unit = systemd.show(target.paths.unit) if target.is_member else None
     if unit is None or not unit.main_pid:
@@ -58,8 +58,8 @@ def look(target: Target) -> Flushes:
 class _Log:
     """The Raft log of a member that serves."""
 
-    def __init__(self, target: Target) -> None:
-        self._target, self._client = target, Client(target.paths.pki, _ANSWER)
+    def __init__(self, target: ProbeTarget) -> None:
+        self._target, self._client = target, EtcdClient(target.paths.pki, _ANSWER)
         self._metrics = ""
 
     def flush(self, *, is_under_way: bool) -> tuple[int, float]:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.probes import link, runner
 from etcd_component.agent.system import host, resolver, systemd
 from etcd_component.etcd_api.metrics import metric_in
@@ -22,7 +22,7 @@ from etcd_component.shared.members.peer import Peer
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.probes.target import Target
+    from etcd_component.agent.probes.target import ProbeTarget
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.diagnosis.links import Link
     from etcd_component.shared.machine.paths import Paths
@@ -36,9 +36,9 @@ _START_TIME = 19
 """Its place in /proc/PID/stat, after the name of the program."""
 
 
-def look(target: Target) -> Network:
+def look(target: ProbeTarget) -> Network:
     """The links to the members that its etcd lists, or else to those of `target`."""
-    client = Client(target.paths.pki)
+    client = EtcdClient(target.paths.pki)
     own = urlsplit(target.peer_url)
     ports = (own.port or 0, urlsplit(target.client_url).port or 0)
     # All names are looked up at once, so that a silent name server is waited for only once.
@@ -77,7 +77,7 @@ def _addresses(url: str) -> list[str] | None:
 
 def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) -> tuple[Link, ...]:
     """The links to these peer URLs and client URLs, all tried at once."""
-    client = Client(paths.pki)
+    client = EtcdClient(paths.pki)
     tls = None if client.fault() else client.tls
     # A NAT gateway may not lead back to this machine.
     direct = [each for each in peers if not client.is_forwarded(each.url)]
@@ -92,7 +92,7 @@ def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) 
 
 
 def _with_own_view(
-    network: Network, target: Target, client: Client, listed: Sequence[Member]
+    network: Network, target: ProbeTarget, client: EtcdClient, listed: Sequence[Member]
 ) -> Network:
     """Add what the member and its machine know about links that are blocked."""
     outward = [each for each in network.links if each.is_peer_port and each.name != target.name]

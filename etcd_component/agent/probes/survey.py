@@ -16,12 +16,12 @@ from etcd_component.agent.probes import (
     network,
     runner,
 )
-from etcd_component.agent.probes.target import Target
+from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.shared.diagnosis.cause import before_symptom
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.readings import Readings
-from etcd_component.shared.diagnosis.symptom import Scope
+from etcd_component.shared.diagnosis.symptom import CauseScope
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 SECONDS = 8.0
 """The limit of each probe. One that waits gives up after 5 s, which leaves time on a busy node."""
 
-PROBES: dict[str, Callable[[Target], Any]] = {
+PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "clock": clock.look,
     "network": network.look,
     "disks": data_disk.space,
@@ -46,34 +46,36 @@ PROBES: dict[str, Callable[[Target], Any]] = {
 """By the field of `Readings` that takes the result."""
 
 
-def aimed_at(target: Target) -> dict[str, Callable[[], Any]]:
+def aimed_at(target: ProbeTarget) -> dict[str, Callable[[], Any]]:
     """All probes, for `runner.gather`."""
     return {name: partial(probe, target) for name, probe in PROBES.items()}
 
 
-def take(target: Target) -> Readings:
+def take(target: ProbeTarget) -> Readings:
     """Run all probes."""
     results, unknown = runner.gather(aimed_at(target), SECONDS)
     return Readings(unknown=unknown, **results)
 
 
-def causes(target: Target, scope: Scope) -> list[Cause]:
+def causes(target: ProbeTarget, scope: CauseScope) -> list[Cause]:
     """What this node alone can tell to be wrong within that scope."""
     seen = take(target)
-    if scope is Scope.NETWORK:
+    if scope is CauseScope.NETWORK:
         seen = Readings(network=seen.network)
-    elif scope is Scope.START and crash.Crash(seen.ending.last_words).is_local:
+    elif scope is CauseScope.START and crash.Crash(seen.ending.last_words).is_local:
         seen = replace(seen, network=Network())
     return diagnose({target.name: seen})
 
 
-def explain(paths: Paths, peers: str, symptom: str, scope: Scope = Scope.ANY) -> str:
+def explain(paths: Paths, peers: str, symptom: str, scope: CauseScope = CauseScope.ANY) -> str:
     """The message of a step that has failed with `symptom`; empty if no cause is seen."""
-    target = Target.find(paths, peers)
+    target = ProbeTarget.find(paths, peers)
     found = [cause for cause in causes(target, scope) if not cause.is_note] if target else []
-    return before_symptom(found, symptom, is_certain=scope is not Scope.UNKNOWN) if found else ""
+    return (
+        before_symptom(found, symptom, is_certain=scope is not CauseScope.UNKNOWN) if found else ""
+    )
 
 
-def explain_run(run: Run, symptom: str, scope: Scope) -> str:
+def explain_run(run: Run, symptom: str, scope: CauseScope) -> str:
     """The same for the frame."""
     return explain(run.paths, getattr(run.options, "peers", ""), symptom, scope)

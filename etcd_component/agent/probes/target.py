@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Target:
+class ProbeTarget:
     """An instance on this machine. In a preflight it may have no files and no certificate yet."""
 
     paths: Paths
@@ -32,7 +32,7 @@ class Target:
     """False in the preflight of a new member: an etcd that runs here is not the one in question."""
 
     @classmethod
-    def find(cls, paths: Paths, peers: str = "") -> Target | None:
+    def find(cls, paths: Paths, peers: str = "") -> ProbeTarget | None:
         """The configured instance. Unlike `Instance.find`, this does not touch the data disk."""
         text = files.read_text(paths.configuration)
         if not text:

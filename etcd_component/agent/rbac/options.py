@@ -26,13 +26,15 @@ def check_name(what: str, name: str) -> str:
 _role, _user = partial(check_name, "role"), partial(check_name, "user")
 
 
-def _grant(role: str, access: str, scope: str, *keys: str) -> tuple[str, permissions.Permission]:
+def _grant(
+    role: str, access: str, scope: str, *keys: str
+) -> tuple[str, permissions.RangePermission]:
     if access not in {"read", "write", "readwrite"}:
         refuse(f"the access of a role is read, write or readwrite, not `{access}`")
     if scope not in {"key", "prefix", "range"}:
         refuse(f"a permission is for a key, a prefix or a range, not for a `{scope}`")
     span = auth.key_range(scope, *map(os.fsencode, keys))
-    return _role(role), permissions.Permission.of(access, *span)
+    return _role(role), permissions.RangePermission.of(access, *span)
 
 
 def _user_role(user: str, role: str) -> tuple[str, str]:
@@ -67,7 +69,7 @@ class DeclareOptions(_Declared, AccountOptions):
     """The options of `declare`."""
 
     role_grants: Annotated[
-        tuple[tuple[str, permissions.Permission], ...],
+        tuple[tuple[str, permissions.RangePermission], ...],
         "read, write or readwrite on key KEY, prefix PREFIX or range FIRST END",
         "ROLE ACCESS SCOPE KEY",
         _grant,

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Credentials, Session
@@ -33,10 +33,10 @@ from etcd_component.shared.protocol.sections import join_sections
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from etcd_component.agent.decide.access import Step
+    from etcd_component.agent.decide.access import AccessStep
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.shared.access.permissions import Permission
+    from etcd_component.shared.access.permissions import RangePermission
 
 _UNTIL = "until its client's servers have the new login"
 
@@ -143,7 +143,7 @@ def log_in(run: Run[AccountOptions], session: Session) -> None:
                 "authentication is disabled, so permissions have no effect; {fix}",
                 fix=Remedy(
                     "raise {repair} on this {host} and run {up} to enable it",
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    repair=Edit("etcd_repair", EditKind.RAISE),
                     up=UP,
                 ),
             )
@@ -181,7 +181,7 @@ def _check_names(options: DeclareOptions) -> None:
             refuse(f"--user-role {name} needs --user {name}")
 
 
-def _set_role(session: Session, name: str, grants: Iterable[Permission]) -> list[str]:
+def _set_role(session: Session, name: str, grants: Iterable[RangePermission]) -> list[str]:
     """Create or update a role. Returns the changes."""
     answer = session.settle("auth/role/get", {"role": name}, NotFound)
     present = None if answer is None else parse_permissions(answer)
@@ -213,7 +213,7 @@ def set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -
     return changes + take(session, decide.user_steps(name, roles, present))
 
 
-def take(session: Session, steps: Iterable[Step]) -> list[str]:
+def take(session: Session, steps: Iterable[AccessStep]) -> list[str]:
     """Take the steps, and return their changes. Raises Refusal."""
     changes = []
     for step in steps:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, data_directory, software, start
 from etcd_component.agent.preflight import leftovers
@@ -16,7 +16,7 @@ from etcd_component.shared.values.times import utc
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
     from etcd_component.shared.machine.paths import Paths
@@ -35,7 +35,7 @@ def unit(paths: Paths, state: UnitState) -> str:
     return f"{text}; changed by {', '.join(changes)}" if changes else text
 
 
-def version(instance: Instance, client: Client) -> str:
+def version(instance: Instance, client: EtcdClient) -> str:
     """The installed version, and the version that is running."""
     linked = software.linked_version(instance.paths) or "none"
     served = client.versions_or_none(instance.client_url)
@@ -67,7 +67,7 @@ def certificate(paths: Paths, now: float) -> str:
             "cannot be read; {fix}",
             fix=Remedy(
                 "raise {repair} on the {host} and run {up} to restore it",
-                repair=Edit("etcd_repair", Change.RAISE),
+                repair=Edit("etcd_repair", EditKind.RAISE),
                 up=UP,
             ),
         )
@@ -104,7 +104,7 @@ def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool
         return Remedy(
             "to let it join again, raise {rejoin} on its {host} and run {up}; to remove it, delete"
             " its {line} and run {up}",
-            rejoin=Edit("etcd_rejoin", Change.RAISE),
+            rejoin=Edit("etcd_rejoin", EditKind.RAISE),
             up=UP,
         )
     if stage == JOINED and not state.is_active and not has_crashed:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.agent.backup import report
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import record
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.member import (
@@ -32,7 +32,7 @@ from etcd_component.agent.member import (
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers, ufw
 from etcd_component.agent.probes import crash, data_disk, rejections, runner, survey
-from etcd_component.agent.probes.target import Target
+from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.agent.report import adoption, exporter, services
 from etcd_component.agent.runtime import (
     claim_file,
@@ -104,7 +104,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     if facts.missing_disk and facts.missing_disk.is_automount:
         return {"schema": SCHEMA, **asdict(facts)}
     probes = {}
-    if target := Target.find(paths):
+    if target := ProbeTarget.find(paths):
         if "state" not in early:
             # During a rejoin, the state depends on the data.
             data_disk.require_answer(target.name, target.data)
@@ -146,7 +146,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
     )
 
 
-def _parts(target: Target, state: NodeState) -> _Parts:
+def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
     """`FindingType.needs` refers to these parts by their names."""
     paths = target.paths
     units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
@@ -234,9 +234,9 @@ def without_membership(configuration: str) -> str:
     )
 
 
-def _members(target: Target) -> dict[str, Any]:
+def _members(target: ProbeTarget) -> dict[str, Any]:
     """The member list from its own peer port, in etcd's format, and that in its database."""
-    members = Client(target.paths.pki, SHORT).members_or_none(target.peer_url)
+    members = EtcdClient(target.paths.pki, SHORT).members_or_none(target.peer_url)
     stored = {"stored_members": split_brain.stored_members(target.data)}
     if not members:
         return stored

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from etcd_component.agent.backup import report
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.member import config_file, drift, software, start
 from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -55,7 +55,7 @@ def collect(instance: Instance) -> str:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     state = node_state.read(paths)
     # This runs every 30 seconds, so it must not wait long.
-    client = Client(paths.pki, SHORT)
+    client = EtcdClient(paths.pki, SHORT)
     address = urlsplit(instance.client_url).hostname or ""
     exposition = Exposition(labels(cls=paths.cluster, ins=instance.name, ip=address))
     exposition.gauge("info", 1, version=software.linked_version(paths) or "none")

@@ -8,17 +8,17 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import divergence, hidden_data, next_start, readiness, split_brain
 from etcd_component.agent.probes import crash, runner, survey
-from etcd_component.agent.probes.target import Target
+from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.agent.report import adoption, describe
 from etcd_component.agent.runtime import claim_file, disks, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
@@ -81,7 +81,7 @@ def _describe(paths: Paths) -> bool:
         say(f"instance    {claimed.name} of cluster {paths.cluster}, data in {claimed.data}")
         say("files       are missing; `pulumi up` creates them")
         return False
-    target = Target.find(paths)
+    target = ProbeTarget.find(paths)
     if target is None:
         refuse(f"the instance of cluster {paths.cluster} was removed just now")
     say(f"instance    {target.name} of cluster {paths.cluster}, data in {target.data}")
@@ -96,7 +96,7 @@ def _describe(paths: Paths) -> bool:
             "next start": lambda put: _describe_next_start(put, instance(), state),
             "services": lambda put: _describe_services(put, paths, state),
             "membership": lambda put: _describe_membership(put, instance(), state, unit()),
-            "members": lambda put: _describe_members(put, instance(), Client(paths.pki)),
+            "members": lambda put: _describe_members(put, instance(), EtcdClient(paths.pki)),
         }
     )
 
@@ -113,7 +113,7 @@ def _print_parts(parts: Mapping[str, Callable[[_Put], bool]]) -> bool:
     return not unknown and all(results.values())
 
 
-def _describe_causes(put: _Put, target: Target) -> bool:
+def _describe_causes(put: _Put, target: ProbeTarget) -> bool:
     readings = survey.take(target)
     causes = diagnose({target.name: readings})
     for cause in causes:
@@ -134,7 +134,7 @@ def _describe_unit(put: _Put, paths: Paths, unit: UnitState) -> bool:
 def _describe_files(
     put: _Put, instance: Instance, state: NodeState, unit: Callable[[], UnitState]
 ) -> bool:
-    put(f"version     {describe.version(instance, Client(instance.paths.pki))}")
+    put(f"version     {describe.version(instance, EtcdClient(instance.paths.pki))}")
     put(f"files       {describe.file_state(instance.paths, state, unit())}")
     put("certificate " + describe.certificate(instance.paths, time.time()))
     return True
@@ -172,14 +172,16 @@ def _describe_services(put: _Put, paths: Paths, state: NodeState) -> bool:
 
 
 def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: UnitState) -> bool:
-    stage = peers.stage_in_cluster(instance, state, Client(instance.paths.pki), unit)
+    stage = peers.stage_in_cluster(instance, state, EtcdClient(instance.paths.pki), unit)
     put(f"membership  {describe.stage(instance, stage)}")
     last = crash.look(instance, unit)
     # A full disk is among the causes.
     if last and not last.is_disk_full:
         put("crash       " + str(last))
     rejoin = Remedy(
-        "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
+        "raise {rejoin} on its {host} and run {up}",
+        rejoin=Edit("etcd_rejoin", EditKind.RAISE),
+        up=UP,
     )
     if replaced := record.fenced(instance, state):
         put(f"fenced      {replaced}")
@@ -203,7 +205,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
     return stage == JOINED
 
 
-def _describe_members(put: _Put, instance: Instance, client: Client) -> bool:
+def _describe_members(put: _Put, instance: Instance, client: EtcdClient) -> bool:
     """Describe the members. Returns whether they have a quorum and a leader."""
     if fault := client.fault():
         put(f"members     unknown: {fault}")
@@ -225,7 +227,7 @@ def _describe_members(put: _Put, instance: Instance, client: Client) -> bool:
     return follows and sum(not voter.error for voter in voters) >= quorum(len(voters))
 
 
-def _look(client: Client, member: Member) -> ObservedMember:
+def _look(client: EtcdClient, member: Member) -> ObservedMember:
     leads = member.started and client.is_leader(member.client_url)
     state = client.probe(member.peer_url)
     # A formed cluster means that the member is running.

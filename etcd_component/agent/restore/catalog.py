@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import CatalogOptions
-    from etcd_component.shared.backups.backup_names import Backup
+    from etcd_component.shared.backups.backup_names import StoredBackup
     from etcd_component.shared.backups.storing import Target
 
 _DESCRIBED = 3
@@ -66,7 +66,7 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
 
 
 def _with_manifest(
-    entry: Entry, target: Target, backup: Backup, wanted: str, work: Path
+    entry: Entry, target: Target, backup: StoredBackup, wanted: str, work: Path
 ) -> Entry | None:
     """None for a backup that `latest` never means."""
     try:

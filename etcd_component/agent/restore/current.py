@@ -10,7 +10,7 @@ import json
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.current_scopes import Reading
+from etcd_component.agent.decide.current_scopes import MemberReading
 from etcd_component.agent.etcd import unapplied
 from etcd_component.agent.fence import record
 from etcd_component.agent.restore import kept, logins
@@ -52,19 +52,19 @@ def receive(run: Run[RestoreOptions]) -> None:
             file.write(readings)
 
 
-def received(instance: Instance, number: int) -> list[Reading]:
+def received(instance: Instance, number: int) -> list[MemberReading]:
     """The readings of the other members; none if they have not arrived whole."""
     text = files.read_text(restore_progress.scratch(instance, number) / _READINGS)
     try:
-        return [Reading(**each) for each in json.loads(text)]
+        return [MemberReading(**each) for each in json.loads(text)]
     except (ValueError, TypeError):
         return []
 
 
-def read(instance: Instance, state: NodeState, number: int) -> Reading:
+def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
     """What this member had when it stopped for a restore."""
     if record.fenced(instance, state):
-        return Reading(instance.name)
+        return MemberReading(instance.name)
     member = instance.real / "member"
     try:
         if not member.exists():
@@ -73,16 +73,16 @@ def read(instance: Instance, state: NodeState, number: int) -> Reading:
             member = max(copies, default=member)
         return _of_data(instance, state, member)
     except (database_file.Damaged, OSError, ApiError):
-        return Reading(instance.name)
+        return MemberReading(instance.name)
 
 
-def _of_data(instance: Instance, state: NodeState, member: Path) -> Reading:
+def _of_data(instance: Instance, state: NodeState, member: Path) -> MemberReading:
     file = kept.database(member)
     database, scopes = database_file.read(file), patroni_keys.scopes(patroni_keys.read(file))
     listed = parse_members([*map(json_object, database_file.values(file, b"members"))])
     own = (each.id for each in listed if each.name == instance.name or instance.own_among((each,)))
     later = unapplied.written_keys(member, database.index)
-    return Reading(
+    return MemberReading(
         instance.name,
         member=next(own, 0),
         voters=[each.id for each in listed if not each.is_learner],

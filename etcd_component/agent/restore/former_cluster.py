@@ -13,14 +13,14 @@ from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
 _COUNTERS = ("etcd_debugging_mvcc_current_revision", "etcd_server_proposals_committed_total")
 
 
-def running(instance: Instance, client: Client, peers: str) -> list[Member]:
+def running(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
     """The members that answer, this one first. `peers` is the option --peers."""
 
     def member_at(url: str) -> Member | None:
@@ -31,7 +31,7 @@ def running(instance: Instance, client: Client, peers: str) -> list[Member]:
     return [member for member in for_each(member_at, urls) if member]
 
 
-def highest_counter(instance: Instance, client: Client, peers: str) -> int:
+def highest_counter(instance: Instance, client: EtcdClient, peers: str) -> int:
     """The highest revision or Raft index of a running member or on this node's disk; else 0."""
     seen = [0]
     for member in running(instance, client, peers):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text, join
 from etcd_component.agent.backup import encryption, verify
 from etcd_component.agent.backup import run as backup
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.restore import former_cluster, kept
 from etcd_component.agent.runtime import node_state
@@ -45,7 +45,7 @@ def run(run: Run[LastBackupOptions]) -> None:
     if _is_past(node_state.read(run.paths), options.number, is_seed=is_seed):
         say(f"{name}: restore {options.number} is past its backup")
         return
-    client = Client(instance.paths.pki)
+    client = EtcdClient(instance.paths.pki)
     serving = [
         member
         for member in former_cluster.running(instance, client, options.peers)
@@ -69,7 +69,7 @@ def _is_past(state: NodeState, number: int, *, is_seed: bool) -> bool:
 
 
 def _back_up(
-    run: Run[LastBackupOptions], instance: Instance, client: Client, serving: Sequence[Member]
+    run: Run[LastBackupOptions], instance: Instance, client: EtcdClient, serving: Sequence[Member]
 ) -> None:
     known = json.loads(run.stdin)
     settings = BackupSettings.parse(known["settings"])
@@ -80,7 +80,7 @@ def _back_up(
     try:
         if settings.recipients:
             encryption.ensure_installed()
-        is_stored, errors = backup.Job(run, instance, settings, save).do()
+        is_stored, errors = backup.BackupJob(run, instance, settings, save).do()
     except (Refusal, OSError) as failure:
         is_stored, errors = False, [str(failure)]
     if is_stored:
@@ -106,7 +106,7 @@ def _back_up(
 
 def _save(
     instance: Instance, session: Session, serving: Sequence[Member], snapshot: Path
-) -> backup.Origin:
+) -> backup.SnapshotOrigin:
     """Save the snapshot of the first member that gives one, or else the own file."""
     faults = []
     for member in serving:
@@ -121,7 +121,7 @@ def _save(
         try:
             verify.require_space(snapshot.parent, database_file.read(file).size)
             database_file.copy_as_snapshot(file, snapshot)
-            return backup.Origin(instance.name)
+            return backup.SnapshotOrigin(instance.name)
         except (database_file.Damaged, OSError) as error:
             faults.append(Text("{file}: {error}", file=file, error=error))
     raise Refusal(join("; ", faults))

@@ -12,22 +12,22 @@ from etcd_component.etcd_api.auth import NO_END
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound
 from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.access.permissions import parse_permissions
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
     from pathlib import Path
 
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.shared.access.permissions import Permission
+    from etcd_component.shared.access.permissions import RangePermission
 
 
-def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[Login]:
+def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
     """Return the users of a database that are `needed`. Raises Damaged, OSError."""
     return needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
 
 
-def needed(logins: Collection[Login], prefixes: Collection[str], hold: Hold) -> list[Login]:
+def needed(logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
     """Return the held users, and the others with a role for these scopes, declared or not."""
     held = [login for login in logins if hold.keeps_user(login.name)]
     return [*held, *writers((login for login in logins if login not in held), prefixes)]
@@ -38,15 +38,17 @@ def former_interim_users(database: Path, hold: Hold) -> list[str]:
     return [name for name in interim_users(accounts.users(database)) if not hold.keeps_user(name)]
 
 
-def _read(database: Path) -> Iterator[Login]:
+def _read(database: Path) -> Iterator[EtcdLogin]:
     granted, hashes = accounts.roles(database), accounts.password_hashes(database)
     for name, held in accounts.users(database).items():
         if hashes.get(name) and name != ROOT:
             roles = {role: [each.as_json() for each in granted.get(role, ())] for role in held}
-            yield Login(name, {"hashedPassword": base64.b64encode(hashes[name]).decode()}, roles)
+            yield EtcdLogin(
+                name, {"hashedPassword": base64.b64encode(hashes[name]).decode()}, roles
+            )
 
 
-def writers(logins: Iterable[Login], prefixes: Collection[str]) -> Iterator[Login]:
+def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[EtcdLogin]:
     """Those that may write to one of these scopes, with only the roles that permit it."""
     keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
     for login in logins:
@@ -62,15 +64,15 @@ def writers(logins: Iterable[Login], prefixes: Collection[str]) -> Iterator[Logi
             )
         }
         if roles:
-            yield Login(login.name, login.secret, roles)
+            yield EtcdLogin(login.name, login.secret, roles)
 
 
-def _may_write(permission: Permission, key: bytes) -> bool:
+def _may_write(permission: RangePermission, key: bytes) -> bool:
     first, end = permission.span
     return permission.access != "read" and first <= key and (end == NO_END or key < end)
 
 
-def admit(session: Session, logins: Iterable[Login]) -> None:
+def admit(session: Session, logins: Iterable[EtcdLogin]) -> None:
     """Set the passwords, and grant the roles. `declare` revokes the rest later. Raises Refusal."""
     for login in logins:
         user = {"name": login.name}

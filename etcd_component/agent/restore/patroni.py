@@ -17,7 +17,7 @@ from etcd_component.agent.runtime import hold_file, restore_progress
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, say, warn
 from etcd_component.shared.restore import database_file, patroni_keys
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import SwitchOptions
-    from etcd_component.shared.restore.patroni_keys import Change
+    from etcd_component.shared.restore.patroni_keys import ScopeChange
 
 _OLD_KEYS = "old-keys.json"
 
@@ -70,7 +70,7 @@ def keep_current(
         ]
         chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
         changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
-        users = [Login(**each) for each in chosen.reading.logins] if chosen else []
+        users = [EtcdLogin(**each) for each in chosen.reading.logins] if chosen else []
         users = logins.needed(users, [each.prefix for each in changes], hold_file.read(run.paths))
         if not (changes or users):
             return
@@ -84,7 +84,7 @@ def keep_current(
     _report(instance.name, changes, chosen)
 
 
-def _keep_login(session: Session, name: str, login: Login) -> None:
+def _keep_login(session: Session, name: str, login: EtcdLogin) -> None:
     """The login may come from damaged data, which must not prevent its own replacement."""
     try:
         logins.admit(session, [login])
@@ -95,7 +95,7 @@ def _keep_login(session: Session, name: str, login: Login) -> None:
         )
 
 
-def write(session: Session, changes: Sequence[Change]) -> None:
+def write(session: Session, changes: Sequence[ScopeChange]) -> None:
     """Apply the changes, and compact, so that no read or watch gets an old value.
 
     Raises ApiError.
@@ -106,7 +106,7 @@ def write(session: Session, changes: Sequence[Change]) -> None:
     session.call("kv/compaction", {"revision": answer["header"]["revision"]})
 
 
-def _operations(change: Change, lease: int) -> list[dict[str, Any]]:
+def _operations(change: ScopeChange, lease: int) -> list[dict[str, Any]]:
     def key(name: str) -> dict[str, str]:
         return {"key": _encoded(change.prefix + name)}
 
@@ -124,7 +124,7 @@ def _encoded(text: str) -> str:
     return base64.b64encode(text.encode(errors="surrogateescape")).decode()
 
 
-def _report(name: str, changes: Sequence[Change], chosen: Current | None) -> None:
+def _report(name: str, changes: Sequence[ScopeChange], chosen: Current | None) -> None:
     known = sorted(chosen.reading.scopes) if chosen else []
     if unknown := [change.prefix for change in changes if change.prefix not in known]:
         warn(

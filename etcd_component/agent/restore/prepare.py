@@ -14,7 +14,7 @@ from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.decide.lineage import VARIANTS
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.fence.check import lineage_of
 from etcd_component.agent.member import readiness, software
@@ -39,7 +39,7 @@ from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.members.version import restore_objection
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.kept_data import is_kept_name
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 from etcd_component.shared.restore.restoring import first_revision, over_quota
 from etcd_component.shared.restore.sources import OWN, unreadable
 from etcd_component.shared.values.times import how_old
@@ -128,7 +128,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
     source.require_space(instance.real, _DATABASES * contents.size)
     with refusing(NotRestorable, f"{snapshot.name} cannot be restored", "No changes were made"):
         keys = verify(run, snapshot.file, contents.revision, snapshot.options)
-        seen = former_cluster.highest_counter(instance, Client(paths.pki), options.peers)
+        seen = former_cluster.highest_counter(instance, EtcdClient(paths.pki), options.peers)
         first = first_revision(known.get("now") or int(time.time()), max(seen, contents.revision))
         _restore(instance, state, snapshot, options.number, first - contents.revision)
         scratch = restore_progress.scratch(instance, options.number)
@@ -156,7 +156,7 @@ def _set_logins(
     """Give root and the declared users the stack's passwords. Raises NotRestorable, Refusal."""
     programs, password = instance.paths.current / "bin", known["root"]["password"]
     root.set_password(programs, scratch, instance.name, password, run.waits.start)
-    declared = [Login(**each) for each in known.get("logins", ())]
+    declared = [EtcdLogin(**each) for each in known.get("logins", ())]
     database = kept.database(scratch / "member")
     try:
         interim = logins.former_interim_users(database, hold_file.read(run.paths))
@@ -218,7 +218,7 @@ def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
 def _raise_raft_index(instance: Instance, scratch: Path, index: int) -> None:
     try:
         raft_index.raise_to(scratch / "member", index)
-    except raft_index.UnknownFormat as error:
+    except raft_index.UnknownDataFormat as error:
         warn(
             f"{instance.name}: the Raft index cannot be raised with this version of etcd ({error})."
             " Restart clients that are logged in with `simple` tokens after the restore"

@@ -36,14 +36,14 @@ _WAL_BYTES = 1 << 16
 """More than etcdutl writes; the rest of the file is preallocated."""
 
 
-class UnknownFormat(Exception):
+class UnknownDataFormat(Exception):
     """The files are not as etcdutl 3.5 to 3.7 writes them."""
 
 
 def raise_to(member: Path, index: int) -> None:
     """Change a `member` directory that etcd has not opened yet.
 
-    Raises OSError, or UnknownFormat before anything is written.
+    Raises OSError, or UnknownDataFormat before anything is written.
     """
     database = member / "snap" / "db"
     try:
@@ -52,9 +52,9 @@ def raise_to(member: Path, index: int) -> None:
         snapshots = {file: _snap_file(file, index) for file in database.parent.glob("*.snap")}
         restored = database_file.read(database)
     except (ValueError, LookupError, TypeError, struct.error, database_file.Damaged) as error:
-        raise UnknownFormat(str(error)) from None
+        raise UnknownDataFormat(str(error)) from None
     if restored.index != 1:
-        raise UnknownFormat(f"the restored database is at index {restored.index}")
+        raise UnknownDataFormat(f"the restored database is at index {restored.index}")
     for former, (name, content) in snapshots.items():
         _write(former.with_name(name), 0, content)
         former.unlink()

@@ -7,7 +7,7 @@ import secrets
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.scratch_etcd import (
     LOOPBACK,
@@ -65,7 +65,10 @@ def session(
         *("--trusted-ca-file", str(work / "ca.crt")),
     )
     with serving(program, data, instance.name, work, *tls, *_FOR_EDITS) as etcd:
-        opened, url = Session(Client(work), credentials, waits), f"https://{LOOPBACK}:{etcd.port}"
+        opened, url = (
+            Session(EtcdClient(work), credentials, waits),
+            f"https://{LOOPBACK}:{etcd.port}",
+        )
         with contextlib.closing(opened.client.connection(url)):
             end = time.monotonic() + waits.start
             _retry(etcd, end, lambda: opened.log_in(url), "root cannot log in")

@@ -13,7 +13,7 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import process
 from etcd_component.shared.backups.age import is_encrypted
-from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
@@ -84,7 +84,9 @@ def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> 
     )
 
 
-def _fetched(target: Target, backup: Backup, secrets: Mapping[str, Any], work: Path) -> Snapshot:
+def _fetched(
+    target: Target, backup: StoredBackup, secrets: Mapping[str, Any], work: Path
+) -> Snapshot:
     manifest = target.manifest_of(backup, work)
     require_space(work, manifest.stored_size + (manifest.size if backup.is_encrypted else 0))
     stored = target.fetch(backup, manifest, work)

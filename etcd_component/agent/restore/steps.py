@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
 from etcd_component.agent.member.scratch_etcd import NotRestorable
@@ -85,7 +85,7 @@ def switch(run: Run[SwitchOptions]) -> None:
     config_file.write_joined(instance, state)
     data_directory.prepare(instance)
     try:
-        readiness.start_member(run, instance, Client(paths.pki), run.waits.start)
+        readiness.start_member(run, instance, EtcdClient(paths.pki), run.waits.start)
     except (Refusal, ApiError) as error:
         instead = "go on with the former data" if _put_back(instance, number) else "go on without"
         markers.note_prepared_restore(paths, prepared._replace(is_switching=False))
@@ -161,7 +161,9 @@ def _forget_membership(paths: Paths) -> None:
     config_file.compose(paths)
 
 
-def give_up(run: Run[PeerOptions], instance: Instance, state: NodeState, client: Client) -> None:
+def give_up(
+    run: Run[PeerOptions], instance: Instance, state: NodeState, client: EtcdClient
+) -> None:
     """Go on with the former data: the stack no longer wants a restore that was begun.
 
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import check, record
 from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore.source import Snapshot, require_space
@@ -34,7 +34,7 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     Not where the cluster has a leader, nor where another survivor has more data. A cluster that a
     restore has replaced may have a leader: only another restore can bring its data back.
     """
-    client = Client(instance.paths.pki, SHORT)
+    client = EtcdClient(instance.paths.pki, SHORT)
     name, database = instance.name, instance.data / "member" / "snap" / "db"
     if not database.is_file():
         refuse(f"{name} has no data ({database} is missing); no changes were made")
@@ -58,7 +58,7 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     return Snapshot(snapshot, f"the data of {name}")
 
 
-def _start(instance: Instance, client: Client) -> None:
+def _start(instance: Instance, client: EtcdClient) -> None:
     """Have this member answer, as far as it can: a run before this one may have stopped it."""
     if client.members_or_none(instance.peer_url) is not None:
         return
@@ -70,7 +70,7 @@ def _start(instance: Instance, client: Client) -> None:
             return
 
 
-def _refuse_with_leader(instance: Instance, client: Client) -> None:
+def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """This member may have been stopped by a run before, and the others have come back since."""
     urls = {instance.client_url}
     for url in (instance.peer_url, *(peer.url for peer in record.peers(instance))):
@@ -87,7 +87,7 @@ def _refuse_with_leader(instance: Instance, client: Client) -> None:
         )
 
 
-def _refuse_older(instance: Instance, client: Client, peers: list[Peer]) -> None:
+def _refuse_older(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
     """Members without a quorum answer on their peer ports only."""
     name, own = instance.name, client.history(instance.peer_url, seconds=_SECONDS).revision
     for peer in peers:

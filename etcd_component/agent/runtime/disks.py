@@ -15,7 +15,7 @@ from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import disk
-from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
+from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, DiskUse, Footprint, LocalBackups
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -115,23 +115,25 @@ def _local_backups(instance: Instance, disk: Path, settings: BackupSettings) -> 
     )
 
 
-def _uses(disk: Path) -> Iterator[Use]:
+def _uses(disk: Path) -> Iterator[DiskUse]:
     targets: set[str] = set()
     for instance in _instances():
         if _is_on(instance.real, disk):
-            yield Use(DATA, f"{instance.data}/member", _size(files.walk(instance.real / "member")))
+            yield DiskUse(
+                DATA, f"{instance.data}/member", _size(files.walk(instance.real / "member"))
+            )
             copies = instance.real.glob("member.*")
             size = sum(_size(files.walk(copy)) for copy in copies)
-            yield Use("kept copies of the data", f"{instance.data}/member.*", size)
+            yield DiskUse("kept copies of the data", f"{instance.data}/member.*", size)
         if _is_on(snapshots := instance.paths.snapshots, disk):
-            yield Use("snapshots", str(snapshots), _size(snapshots.glob("before-*")))
+            yield DiskUse("snapshots", str(snapshots), _size(snapshots.glob("before-*")))
         if settings := BackupSettings.find(instance.paths):
             targets.update(settings.directories.values())
     for target in sorted(targets):
         if _is_on(Path(target), disk):
-            yield Use(BACKUPS, target, _size(_backups(Path(target))))
+            yield DiskUse(BACKUPS, target, _size(_backups(Path(target))))
     if _is_on(FINAL_SNAPSHOTS, disk):
-        yield Use("final snapshots", str(FINAL_SNAPSHOTS), _size(files.walk(FINAL_SNAPSHOTS)))
+        yield DiskUse("final snapshots", str(FINAL_SNAPSHOTS), _size(files.walk(FINAL_SNAPSHOTS)))
 
 
 def _backups(directory: Path) -> list[Path]:

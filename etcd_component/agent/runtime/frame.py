@@ -17,7 +17,7 @@ from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, may_pass
-from etcd_component.shared.diagnosis.symptom import Scope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io import output, write_errors
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.io.printable import printable
@@ -56,7 +56,7 @@ class Stopped(BaseException):
     """The run received SIGTERM; do not start a rollback."""
 
 
-class Command(NamedTuple):
+class Subcommand(NamedTuple):
     """A subcommand, and how the frame runs it."""
 
     module: str
@@ -92,9 +92,9 @@ class Program(NamedTuple):
     directory: Path
     """Its directory below /run."""
     about: str
-    commands: Mapping[str, Command]
+    commands: Mapping[str, Subcommand]
     authorize: str
-    """The function that authorizes a run, in the format of `Command.module`."""
+    """The function that authorizes a run, in the format of `Subcommand.module`."""
     last_words: Callable[[Run[Any]], str]
     """Log lines to show after a timeout."""
     notes: str = ""
@@ -117,7 +117,7 @@ class Run(Generic[_Options_co]):
     program: Program
     word: str
     """The name of the command."""
-    command: Command
+    command: Subcommand
     options: _Options_co
     waits: Waits
     argv: tuple[str, ...] = ()
@@ -174,12 +174,12 @@ def main(program: Program, argv: Sequence[str]) -> int:
     except TimeLimit:
         assert run is not None
         symptom = f"gave up after {run.limit} s while {output.being_done()}"
-        text = _with_cause(run, symptom, Scope.UNKNOWN)
+        text = _with_cause(run, symptom, CauseScope.UNKNOWN)
         _fail(program, text or _gave_up(run), program.last_words(run))
         return _TIMED_OUT
     except ApiError as error:
         text = f"failed while {output.being_done()}: " + str(error)
-        scope = Scope.ANY if may_pass(error) else Scope.UNKNOWN
+        scope = CauseScope.ANY if may_pass(error) else CauseScope.UNKNOWN
         return _fail(program, _with_cause(run, text, scope) or text + ". Run this again")
     except BrokenPipeError:
         # The reader closed the pipe.
@@ -284,7 +284,7 @@ def _gave_up(run: Run[Options]) -> str:
     return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
 
 
-def _with_cause(run: Run[Options] | None, symptom: str, scope: Scope) -> str:
+def _with_cause(run: Run[Options] | None, symptom: str, scope: CauseScope) -> str:
     """The message of a failed step whose cause the probes see; otherwise empty."""
     if run is None or not (run.program.explain and run.command.limit):
         return ""

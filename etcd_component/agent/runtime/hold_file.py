@@ -6,7 +6,7 @@ import json
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import claim_file
 from etcd_component.shared.access.hold import Hold
@@ -37,7 +37,7 @@ def require(paths: Paths) -> Hold:
                 file=paths.hold,
                 fix=Remedy(
                     "raise {repair} on this {host} and run {up}",
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    repair=Edit("etcd_repair", EditKind.RAISE),
                     up=UP,
                 ),
             )

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.decide.node_state import Prepared, Replaced, Seen
-    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
     from etcd_component.shared.machine.paths import Paths
     from etcd_component.shared.members.peer import Peer
 
@@ -268,7 +268,7 @@ def note_left_behind(paths: Paths, peers: Iterable[Peer]) -> None:
 # ---- adoptions
 
 
-def note_adoption(paths: Paths, record: Adoption) -> None:
+def note_adoption(paths: Paths, record: NodeAdoption) -> None:
     """Record what is adopted, and how far that has come."""
     text = json.dumps({"format": ADOPTION_FORMAT, **asdict(record)}, indent=1)
     files.atomic_write(paths.adoption, f"{text}\n")

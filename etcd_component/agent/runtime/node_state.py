@@ -22,7 +22,7 @@ from etcd_component.agent.decide.node_state import (
     Seen,
 )
 from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.values.parsing import as_number, value_in
@@ -152,8 +152,8 @@ def _decoded(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
         return None
 
 
-def _adoption(values: Any) -> Adoption | None:
-    return Adoption(**values) if values.pop("format") == ADOPTION_FORMAT else None
+def _adoption(values: Any) -> NodeAdoption | None:
+    return NodeAdoption(**values) if values.pop("format") == ADOPTION_FORMAT else None
 
 
 def _adoption_fault(paths: Paths) -> str:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
 from etcd_component.shared.io import mirror
-from etcd_component.shared.io.mirror import DownloadFailed, Passing
+from etcd_component.shared.io.mirror import DownloadFailed, PassingDownloadFailure
 from etcd_component.shared.io.output import say
 from etcd_component.shared.io.proxy import ProxyError
 
@@ -42,7 +42,7 @@ def fetch(address: Address, into: Path, waits: Waits) -> str:
     for _ in range(_MORE_ATTEMPTS):
         try:
             return _attempt(address, into, waits, end)
-        except Passing as error:
+        except PassingDownloadFailure as error:
             if time.monotonic() + pause >= end:
                 raise
             say(f"{error}; trying again in {pause:g} s")
@@ -54,7 +54,10 @@ def fetch(address: Address, into: Path, waits: Waits) -> str:
 def _attempt(address: Address, into: Path, waits: Waits, end: float) -> str:
     """One attempt, in its own thread, so that a blocked read cannot block this one."""
     reported = time.monotonic()
-    watch, transfer = Watch(waits, end, reported), _Transfer(address, into, waits.download_stall)
+    watch, transfer = (
+        DownloadWatch(waits, end, reported),
+        _Transfer(address, into, waits.download_stall),
+    )
     transfer.start()
     try:
         while transfer.is_alive():
@@ -73,7 +76,7 @@ def _attempt(address: Address, into: Path, waits: Waits, end: float) -> str:
     return transfer.digest.hexdigest()
 
 
-class Watch:
+class DownloadWatch:
     """Decides when to give up, from the bytes received so far."""
 
     def __init__(self, waits: Waits, end: float, begun: float) -> None:
@@ -136,7 +139,9 @@ class _Transfer(threading.Thread):
                     self._copy(response.read1, response.length or 0)
         except (OSError, http.client.HTTPException, ValueError, ProxyError) as error:
             passes = mirror.may_pass(error) and not is_file
-            self.error = (Passing if passes else DownloadFailed)(mirror.reason(error))
+            self.error = (PassingDownloadFailure if passes else DownloadFailed)(
+                mirror.reason(error)
+            )
         except Exception as error:  # noqa: BLE001 - the other thread raises it
             self.error = error
 
@@ -155,7 +160,7 @@ class _Transfer(threading.Thread):
                 if self.got > LARGEST:
                     raise DownloadFailed(f"the file exceeds {LARGEST >> 20} MiB")
         if self.got < total:
-            raise Passing(f"the transfer was interrupted: {self.progress()}")
+            raise PassingDownloadFailure(f"the transfer was interrupted: {self.progress()}")
 
 
 def _check_size(into: Path, total: int) -> None:

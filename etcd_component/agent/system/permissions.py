@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.system.privileges import User
+    from etcd_component.agent.system.privileges import UnixUser
 
 # See ioctl_iflags(2). The numbers are the same on x86_64 and arm64.
 _GET_FLAGS, _IMMUTABLE_OR_APPEND_ONLY = 0x80086601, 0x30
 
 
-def denies(path: Path, user: User, access: int) -> bool:
+def denies(path: Path, user: UnixUser, access: int) -> bool:
     """Whether its mode denies an access such as `os.R_OK`. False if missing or left to an ACL."""
     try:
         status = path.stat()

@@ -16,7 +16,7 @@ _LIMIT = 1 << 16
 
 
 @dataclass(frozen=True)
-class User:
+class UnixUser:
     """A user and its groups, by ID."""
 
     uid: int
@@ -24,16 +24,16 @@ class User:
     groups: tuple[int, ...] = ()
 
 
-def user(name: str) -> User:
+def user(name: str) -> UnixUser:
     """The IDs of a user; those of `nobody` if it does not exist."""
     try:
         entry = pwd.getpwnam(name)
     except KeyError:
-        return User(NOBODY, NOBODY)
-    return User(entry.pw_uid, entry.pw_gid, tuple(os.getgrouplist(name, entry.pw_gid)))
+        return UnixUser(NOBODY, NOBODY)
+    return UnixUser(entry.pw_uid, entry.pw_gid, tuple(os.getgrouplist(name, entry.pw_gid)))
 
 
-def run_as(user: User, do: Callable[[], str]) -> str:
+def run_as(user: UnixUser, do: Callable[[], str]) -> str:
     """Run a function as a user with umask 077, and return its result. Raises OSError.
 
     It runs in a forked child, so it must not use locks or threads of this process, and its changes
@@ -54,7 +54,7 @@ def run_as(user: User, do: Callable[[], str]) -> str:
     raise OSError(int(number or 0), os.strerror(int(number or 0)), name)
 
 
-def _be(user: User, do: Callable[[], str], writing: int) -> NoReturn:
+def _be(user: UnixUser, do: Callable[[], str], writing: int) -> NoReturn:
     answer = "failed::"
     try:
         os.setgroups(user.groups)

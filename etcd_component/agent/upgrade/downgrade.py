@@ -20,16 +20,16 @@ from etcd_component.shared.members.version import data_fault
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import VersionOptions
-    from etcd_component.shared.members.version import Change
+    from etcd_component.shared.members.version import VersionChange
 
 _PAUSE = 0.1
 
 
-def is_enabled(instance: Instance, client: Client) -> bool | None:
+def is_enabled(instance: Instance, client: EtcdClient) -> bool | None:
     """Whether a downgrade is in progress; None if unknown. Needs no login."""
     try:
         return client.text(instance.peer_url, "/downgrade/enabled").strip() == "true"
@@ -37,14 +37,14 @@ def is_enabled(instance: Instance, client: Client) -> bool | None:
         return None
 
 
-def cluster_minor(instance: Instance, client: Client) -> str:
+def cluster_minor(instance: Instance, client: EtcdClient) -> str:
     """The minor version of the cluster as a whole; empty if unknown."""
     versions = client.versions_or_none(instance.peer_url)
     return minor_of(versions.cluster) if versions else ""
 
 
 def await_cluster_minor(
-    run: Run, instance: Instance, client: Client, desired: str, subject: str
+    run: Run, instance: Instance, client: EtcdClient, desired: str, subject: str
 ) -> None:
     """Wait until the cluster is at that minor version. Raises Refusal, which begins with `subject`.
 
@@ -60,7 +60,9 @@ def await_cluster_minor(
     )
 
 
-def begin(run: Run[VersionOptions], instance: Instance, session: Session, change: Change) -> bool:
+def begin(
+    run: Run[VersionOptions], instance: Instance, session: Session, change: VersionChange
+) -> bool:
     """Prepare the data of all members for the older version. Returns whether it had to wait.
 
     Raises Refusal.
@@ -111,7 +113,7 @@ def call_off(instance: Instance, session: Session) -> None:
 
 
 def end_unwanted(
-    run: Run[VersionOptions], instance: Instance, state: NodeState, client: Client
+    run: Run[VersionOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
     """Cancel a downgrade to a version other than the requested one. Raises Refusal.
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import VersionOptions
@@ -47,7 +47,7 @@ def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
 
 
 def leave_behind(
-    run: Run[VersionOptions], instance: Instance, state: NodeState, client: Client, mine: str
+    run: Run[VersionOptions], instance: Instance, state: NodeState, client: EtcdClient, mine: str
 ) -> None:
     """Restart the member with its current version, and make it write a raft snapshot.
 

@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import MemberStatus
     from etcd_component.shared.machine.paths import Paths
-    from etcd_component.shared.members.version import Change
+    from etcd_component.shared.members.version import VersionChange
 
 
-def before_upgrade(run: Run, instance: Instance, change: Change) -> None:
+def before_upgrade(run: Run, instance: Instance, change: VersionChange) -> None:
     """Record the leader, and take the snapshot if this member is the leader. Raises Refusal.
 
     Does nothing for a downgrade, or if a member already runs the new version.
@@ -47,7 +47,7 @@ def before_upgrade(run: Run, instance: Instance, change: Change) -> None:
     markers.note_leader(instance.paths, str(seen))
 
 
-def ensure(session: Session, instance: Instance, state: NodeState, change: Change) -> bool:
+def ensure(session: Session, instance: Instance, state: NodeState, change: VersionChange) -> bool:
     """Before the first restart: take a snapshot if one is due. Returns whether it did.
 
     Raises Refusal.
@@ -66,7 +66,7 @@ def ensure(session: Session, instance: Instance, state: NodeState, change: Chang
     return True
 
 
-def take(session: Session, paths: Paths, change: Change, status: MemberStatus) -> None:
+def take(session: Session, paths: Paths, change: VersionChange, status: MemberStatus) -> None:
     """Save and verify a snapshot from the endpoint. Raises Refusal, and then leaves no file."""
     file_name = f"before-{change.version}-from-{change.mine}.db"
     save(session, paths, change.name, "upgrade", file_name, status.size)

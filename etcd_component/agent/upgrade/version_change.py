@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.survey import ask_voters, await_survey
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers
@@ -17,7 +17,7 @@ from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members.version import (
-    Change,
+    VersionChange,
     follows,
     is_change,
     join_objection,
@@ -38,7 +38,9 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState) -> Change | None:
+def check(
+    run: Run[VersionOptions], instance: Instance | None, state: NodeState
+) -> VersionChange | None:
     """The change of the minor version that `--version` requests; None if there is none.
 
     Called before anything is written. Queries the members without a login. Raises Refusal if etcd
@@ -55,11 +57,11 @@ def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState)
         state.former_version and systemd.is_active(paths.unit)
     ):
         return None
-    client = Client(paths.pki)
+    client = EtcdClient(paths.pki)
     mine = own_version(instance, state, client)
     if not is_change(mine, version):
         return None
-    change = Change(instance.name, mine, version)
+    change = VersionChange(instance.name, mine, version)
     doing(f"checking whether the members can change to etcd {version}")
     skipped = skip_objection(change.begin, change.desired)
     if skipped:
@@ -89,7 +91,7 @@ def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState)
     return change
 
 
-def own_version(instance: Instance, state: NodeState, client: Client) -> str:
+def own_version(instance: Instance, state: NodeState, client: EtcdClient) -> str:
     """The version of this member.
 
     The running version if it answers; otherwise the one before an incomplete version change, the
@@ -114,7 +116,7 @@ def keep_configuration(paths: Paths, state: NodeState, mine: str) -> str:
 
 
 def refuse_to_join_another_minor(
-    run: Run[VersionOptions], instance: Instance, client: Client, members: Sequence[Member]
+    run: Run[VersionOptions], instance: Instance, client: EtcdClient, members: Sequence[Member]
 ) -> None:
     """Raises Refusal if the voters run another minor version than this member would."""
     version = run.options.version
@@ -135,7 +137,7 @@ def confirm(
     run: Run[VersionOptions],
     instance: Instance,
     state: NodeState,
-    client: Client,
+    client: EtcdClient,
     version: str,
     open_session: Callable[[], Session],
 ) -> None:

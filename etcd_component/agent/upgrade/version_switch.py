@@ -17,7 +17,7 @@ from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import VersionOptions
@@ -29,7 +29,7 @@ def switch(
     run: Run[VersionOptions],
     instance: Instance,
     state: NodeState,
-    client: Client,
+    client: EtcdClient,
     mine: str,
     version: str,
 ) -> None:
@@ -54,7 +54,7 @@ def switch(
 
 
 def _put_back(
-    run: Run[VersionOptions], instance: Instance, client: Client, mine: str, configuration: str
+    run: Run[VersionOptions], instance: Instance, client: EtcdClient, mine: str, configuration: str
 ) -> tuple[str, list[str]]:
     """Restore the previous version, if possible. Returns the outcome, and its details if any."""
     doing(f"restoring etcd {mine}")

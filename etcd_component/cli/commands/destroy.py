@@ -32,7 +32,7 @@ from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh import Login, failures
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
@@ -137,14 +137,16 @@ def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str
         terminal.say(*lines)
 
 
-def _patroni_keys(previous: StackRecord, handed_back: Mapping[str, bool]) -> dict[str, Reading]:
+def _patroni_keys(
+    previous: StackRecord, handed_back: Mapping[str, bool]
+) -> dict[str, ScopesReading]:
     """Read the scopes of each cluster that the destroy stops."""
     records = [each for each in previous.clusters.values() if _stops_members(each, handed_back)]
     return dict(zip((each.name for each in records), for_each(scopes.read, records), strict=True))
 
 
 def _postgresql_warnings(
-    words: Callable[[str, Reading], str], readings: Mapping[str, Reading]
+    words: Callable[[str, ScopesReading], str], readings: Mapping[str, ScopesReading]
 ) -> list[str]:
     return [f"warning: {text}" for name, each in readings.items() if (text := words(name, each))]
 

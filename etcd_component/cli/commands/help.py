@@ -56,11 +56,11 @@ def _contents(width: int) -> str:
     return "\n\n".join([*blocks, fill(f"{files} {pages.ROOT}", width)])
 
 
-def _page(place: topics.Place, typed: str, width: int) -> str:
+def _page(place: topics.ManualPlace, typed: str, width: int) -> str:
     page = place.page
     if not place.text:
         say(fill(f"{page.topic} has no section {place.anchor}; this is the whole page.", width))
-        place = topics.Place(page)
+        place = topics.ManualPlace(page)
     text, notes = render(place.text, page, width), []
     if "[help" in text:
         notes.append("To follow a link [help TOPIC], run `etcd-cluster help TOPIC`.")

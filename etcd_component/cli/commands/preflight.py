@@ -95,7 +95,7 @@ def _review(plan: StackPlan) -> None:
     if plan.previous.available:
         plan = checks.checked(edit.observed(plan), *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):
-        plan = checks.checked(plan, checks.Stage.PRECONDITION)
+        plan = checks.checked(plan, checks.CheckStage.PRECONDITION)
     if plan.refusals:
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 

@@ -35,7 +35,7 @@ def type_of(urn: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class ResourceChange:
     """One step of Pulumi, with the inputs before and after it."""
 
     operation: str
@@ -65,7 +65,7 @@ class Change:
         return f"{verb}: {type_of(self.urn)} {self.name}{keys}"
 
 
-def without_repeats(changes: Sequence[Change]) -> list[Change]:
+def without_repeats(changes: Sequence[ResourceChange]) -> list[ResourceChange]:
     """Leave out the deletions that are part of a listed replacement."""
     replaced = {("delete-replaced", each.urn) for each in changes if each.operation == "replace"}
     return [each for each in changes if (each.operation, each.urn) not in replaced]
@@ -84,7 +84,7 @@ def _verb(operation: str, *, is_preview: bool) -> str:
     return f"to {operation}" if is_preview else _DONE.get(operation, operation)
 
 
-def own_resources(changes: Sequence[Change], *, is_preview: bool) -> Iterator[str]:
+def own_resources(changes: Sequence[ResourceChange], *, is_preview: bool) -> Iterator[str]:
     """The names of our resources, in one line for each operation."""
     names: dict[str, list[str]] = {}
     for change in changes:
@@ -94,7 +94,7 @@ def own_resources(changes: Sequence[Change], *, is_preview: bool) -> Iterator[st
         yield f"{_verb(operation, is_preview=is_preview)}: {', '.join(sorted(found))}"
 
 
-def diffs(changes: Sequence[Change]) -> Iterator[str]:
+def diffs(changes: Sequence[ResourceChange]) -> Iterator[str]:
     """Each changed passage once, below the names of all resources that have it."""
     owners: dict[str, list[str]] = {}
     for change in sorted(changes, key=lambda each: each.name):
@@ -107,7 +107,7 @@ def diffs(changes: Sequence[Change]) -> Iterator[str]:
         yield "\n".join([f"{heading}:", *found])
 
 
-def _passages(change: Change) -> Iterator[str]:
+def _passages(change: ResourceChange) -> Iterator[str]:
     if not is_ours(change.urn):
         old, new = [*_lines(change.old)], [*_lines(change.new)]
     elif change.old and change.new:

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from etcd_component.cli import terminal
 from etcd_component.cli.engine import changes, flag_advice, lost_connections
-from etcd_component.cli.engine.changes import Change
+from etcd_component.cli.engine.changes import ResourceChange
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
@@ -32,7 +32,7 @@ _UNSENT: Final = " hostLogFailed="
 """After Ctrl-C, the plugin's library may log the lines of a step to standard error with this."""
 
 
-class Report:
+class ProgressReport:
     """Prints the steps of an update as they end, and the outcome last."""
 
     def __init__(
@@ -47,7 +47,7 @@ class Report:
         """`previewed` collects the messages of a preview, for the report of its update."""
         self._progress, self._is_preview, self._is_destroy = progress, is_preview, is_destroy
         self._messages = Messages(previewed, is_preview=is_preview)
-        self._changes: list[Change] = []
+        self._changes: list[ResourceChange] = []
         self._running: dict[str, list[str]] = {}
         """The output so far of each step that has not ended, by URN."""
         self._restarted: list[str] = []
@@ -123,7 +123,7 @@ class Report:
         )
 
     def _begin(self, step: Mapping[str, Any]) -> None:
-        if change := Change.of(step):
+        if change := ResourceChange.of(step):
             self._changes.append(change)
         is_custom = (step.get("new") or step.get("old") or {}).get("custom")
         if is_custom and step["op"] != "same" and not self._is_preview:
@@ -136,7 +136,7 @@ class Report:
         self._show_output(step["urn"])
         if not self._is_preview:
             self._tell_progress()
-            if (change := Change.of(step)) and not changes.is_ours(change.urn):
+            if (change := ResourceChange.of(step)) and not changes.is_ours(change.urn):
                 terminal.paragraphs(change.line(is_preview=False))
 
     def _note_outcome(self, step: Mapping[str, Any]) -> None:

@@ -9,7 +9,7 @@ from typing import Final
 
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.engine import flag_advice, process
-from etcd_component.cli.engine.report import Report
+from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
@@ -99,10 +99,10 @@ def _reported(
 ) -> int:
     shown: set[str] = set()
 
-    def run(*words: str, is_preview: bool) -> process.Ending:
+    def run(*words: str, is_preview: bool) -> process.PulumiEnding:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
         with progress.shown(activity, in_logs=True) as waiting:
-            report = Report(
+            report = ProgressReport(
                 waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
             )
             ending = process.with_events(

@@ -23,13 +23,13 @@ from etcd_component.model.errors import Diagnostics, shown_key
 from etcd_component.model.suggestions import closest
 
 
-class Unknown(enum.Enum):
+class UnknownArgument(enum.Enum):
     """The type of `UNKNOWN`."""
 
     VALUE = "unknown"
 
 
-UNKNOWN: Final = Unknown.VALUE
+UNKNOWN: Final = UnknownArgument.VALUE
 """In place of an output of a resource that has yet to be created or updated."""
 
 _OWN: Final = frozenset(shape.name for shape in (CLUSTER, NODE, SSH, MONITOR))

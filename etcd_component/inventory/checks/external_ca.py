@@ -36,7 +36,7 @@ _USES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class CaProblem:
     """A reason why a CA cannot be used. No part contains the key."""
 
     problem: str
@@ -47,18 +47,18 @@ class Problem:
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class CaCheckResult:
     """The result of the checks."""
 
     cert: str
     """PEM, beginning with the certificate that signs."""
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[CaProblem, ...] = ()
     warning: str | None = None
 
 
 def examine(
     cert: str, key: str | None, dns_names: Sequence[str], ip_addresses: Sequence[str]
-) -> Result:
+) -> CaCheckResult:
     """Check whether a CA can sign the members' certificates, or only be trusted without `key`.
 
     `cert` and `key` are PEM. `cert` may be a chain, in any order. The names and addresses are
@@ -70,18 +70,20 @@ def examine(
         for certificate in bundle:
             _ = certificate.subject, certificate.extensions, certificate.public_key()
     except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
-        return Result(cert, (Problem("a certificate in it cannot be read", _WHOLE_FILE),))
+        return CaCheckResult(cert, (CaProblem("a certificate in it cannot be read", _WHOLE_FILE),))
     except UnsupportedAlgorithm:
-        return Result(cert, (Problem(f"a certificate in it {_UNSUPPORTED}", _SUPPORTED_KEYS),))
+        return CaCheckResult(
+            cert, (CaProblem(f"a certificate in it {_UNSUPPORTED}", _SUPPORTED_KEYS),)
+        )
     problems = [problem for certificate in bundle for problem in _check_is_ca(certificate)]
     if problems or key is None:
-        return Result(cert, tuple(problems))
+        return CaCheckResult(cert, tuple(problems))
     # A file may have an expired certificate beside its renewal.
     now = datetime.now(UTC)
     valid_first = sorted(bundle, key=lambda certificate: certificate.not_valid_after_utc < now)
     signer = _signer(valid_first, key)
-    if isinstance(signer, Problem):
-        return Result(cert, (signer,))
+    if isinstance(signer, CaProblem):
+        return CaCheckResult(cert, (signer,))
     chain = _chain(signer, valid_first)
     problems += _check_key(signer)
     names = [*map(x509.DNSName, dns_names), *map(x509.IPAddress, map(ip_address, ip_addresses))]
@@ -95,24 +97,24 @@ def examine(
     pem = "".join(
         certificate.public_bytes(serialization.Encoding.PEM).decode() for certificate in ordered
     )
-    return Result(pem, tuple(problems), _warn_incomplete(chain[-1]))
+    return CaCheckResult(pem, tuple(problems), _warn_incomplete(chain[-1]))
 
 
-def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | Problem:
+def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | CaProblem:
     """The certificate that the key belongs to."""
     try:
         public = serialization.load_pem_private_key(key.encode(), password=None).public_key()
     except (ValueError, TypeError, AttributeError):
         # Also raised for encrypted keys and unknown types.
         fix = "use PEM without a passphrase, as printed by `openssl pkey -in FILE`"
-        return Problem("the key cannot be read", fix, _KEY)
+        return CaProblem("the key cannot be read", fix, _KEY)
     except UnsupportedAlgorithm:
-        return Problem("etcd does not support this type of key", _SUPPORTED_KEYS, _KEY)
+        return CaProblem("etcd does not support this type of key", _SUPPORTED_KEYS, _KEY)
     for certificate in bundle:
         if certificate.public_key() == public:
             return certificate
     names = ", ".join(_name(certificate) for certificate in bundle)
-    return Problem(
+    return CaProblem(
         f"this key does not belong to the CA in {_CERT} ({names})",
         "set the key and the certificate of the same CA",
         _KEY,
@@ -145,54 +147,54 @@ def _is_root(certificate: x509.Certificate) -> bool:
 # ---- checks of one certificate
 
 
-def _check_is_ca(certificate: x509.Certificate) -> Iterator[Problem]:
+def _check_is_ca(certificate: x509.Certificate) -> Iterator[CaProblem]:
     constraints = _extension(certificate, x509.BasicConstraints)
     if constraints is None or not constraints.ca:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} is not a CA: its basicConstraints have no CA:TRUE",
             "use the certificate of a CA, not of a server or client",
         )
 
 
-def _check_key(certificate: x509.Certificate) -> Iterator[Problem]:
+def _check_key(certificate: x509.Certificate) -> Iterator[CaProblem]:
     key = certificate.public_key()
     if not (
         isinstance(key, ed25519.Ed25519PublicKey)
         or (isinstance(key, rsa.RSAPublicKey) and key.key_size >= _RSA_BITS)
         or (isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name in _CURVES)
     ):
-        yield Problem(f"{_name(certificate)} {_UNSUPPORTED}", _SUPPORTED_KEYS)
+        yield CaProblem(f"{_name(certificate)} {_UNSUPPORTED}", _SUPPORTED_KEYS)
 
 
-def _check_validity(certificate: x509.Certificate) -> Iterator[Problem]:
+def _check_validity(certificate: x509.Certificate) -> Iterator[CaProblem]:
     begin, end = certificate.not_valid_before_utc, certificate.not_valid_after_utc
     now = datetime.now(UTC)
     if now < begin:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} is not valid before {begin:%Y-%m-%d %H:%M} UTC, and the clock of"
             f" this machine says {now:%Y-%m-%d %H:%M}",
             "correct the clock, or use a CA that is valid now",
         )
     elif now > end:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} expired on {end:%Y-%m-%d}",
             "use a CA that is valid now",
             is_expiry=True,
         )
 
 
-def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[Problem]:
+def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[CaProblem]:
     """`cas_below`: the number of CAs between this one and the members' certificates."""
     usage = _extension(certificate, x509.KeyUsage)
     if usage is not None and not usage.key_cert_sign:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} cannot sign certificates: its keyUsage has no keyCertSign",
             "use a CA with keyUsage keyCertSign",
         )
     constraints = _extension(certificate, x509.BasicConstraints)
     path_length = constraints.path_length if constraints else None
     if path_length is not None and path_length < cas_below:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} allows {path_length} CAs below it (pathlen), but has"
             f" {cas_below}",
             "use the key and certificate of a CA further up in the chain",
@@ -201,7 +203,7 @@ def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[Prob
     if uses is None or ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE in uses:
         return
     if missing := [name for oid, name in _USES.items() if oid not in uses]:
-        yield Problem(
+        yield CaProblem(
             f"{_name(certificate)} cannot sign for members: its extendedKeyUsage has no"
             f" {' and no '.join(missing)}",
             "use a CA without extendedKeyUsage, or with both",
@@ -210,13 +212,13 @@ def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[Prob
 
 def _check_name_constraints(
     certificate: x509.Certificate, names: Sequence[x509.GeneralName]
-) -> Iterator[Problem]:
+) -> Iterator[CaProblem]:
     constraints = _extension(certificate, x509.NameConstraints)
     if constraints is None:
         return
     if refused := [str(name.value) for name in names if not _is_allowed(name, constraints)]:
         more = f" and {len(refused) - 3} more" if refused[3:] else ""
-        yield Problem(
+        yield CaProblem(
             f"the nameConstraints of {_name(certificate)} do not allow {', '.join(refused[:3])}"
             f"{more}, which the members' certificates need",
             "use a CA without nameConstraints, or with ones that allow these names",

@@ -20,7 +20,7 @@ from etcd_component.model.backup import USER as BACKUP_USER
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.adoption import closed, endpoint, has_room
 from etcd_component.shared.adoption.found import PIGSTY, Access, Found
 from etcd_component.shared.space import quota
@@ -172,7 +172,7 @@ def _add_access(described: Description, access: Access) -> None:
             described.users[name] = {"roles": list(access.users[name]), "password": "..."}
 
 
-def _permission(found: Permission) -> dict[str, Any]:
+def _permission(found: RangePermission) -> dict[str, Any]:
     """Raises InvalidValue for keys that are not printable, and for a range without an end."""
     key, end = found.span
     scope: dict[str, Any]

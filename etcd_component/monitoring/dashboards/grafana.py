@@ -6,7 +6,14 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from etcd_component.monitoring.dashboards.boards import BOARDS, INSTANCE, OVERVIEW
-from etcd_component.monitoring.dashboards.shape import Board, Colour, Colours, Kind, Panel, Unit
+from etcd_component.monitoring.dashboards.shape import (
+    Board,
+    Colour,
+    Colours,
+    Panel,
+    PanelKind,
+    PanelUnit,
+)
 
 _SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 _SOURCE_VARIABLE = {
@@ -42,7 +49,7 @@ class _Style(NamedTuple):
 _LEGEND = {"showLegend": True, "displayMode": "list", "placement": "bottom", "calcs": []}
 _TOOLTIP = {"mode": "multi", "sort": "desc"}
 _STYLES = {
-    Kind.GRAPH: _Style(
+    PanelKind.GRAPH: _Style(
         "timeseries",
         height=8,
         options={"legend": _LEGEND | {"calcs": ["lastNotNull"]}, "tooltip": _TOOLTIP},
@@ -56,7 +63,7 @@ _STYLES = {
         # The classic palette would give members green and red, which stand for a state here.
         colour={"mode": "shades", "fixedColor": "blue"},
     ),
-    Kind.STAT: _Style(
+    PanelKind.STAT: _Style(
         "stat",
         height=5,
         options={
@@ -69,7 +76,7 @@ _STYLES = {
         },
         custom={},
     ),
-    Kind.TIMELINE: _Style(
+    PanelKind.TIMELINE: _Style(
         "state-timeline",
         height=6,
         options={
@@ -84,7 +91,7 @@ _STYLES = {
         # With thresholds, a timeline shows their ranges ("1+") and ignores the mappings.
         colour={"mode": "fixed", "fixedColor": Colour.NEUTRAL},
     ),
-    Kind.TABLE: _Style(
+    PanelKind.TABLE: _Style(
         "table", height=9, options={"showHeader": True, "cellHeight": "sm"}, custom={}
     ),
 }
@@ -152,7 +159,7 @@ def _panels(board: Board) -> Iterator[dict[str, Any]]:
 
 
 def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
-    table = panel.kind is Kind.TABLE
+    table = panel.kind is PanelKind.TABLE
     return {
         "type": _STYLES[panel.kind].type,
         "title": panel.title,
@@ -165,7 +172,11 @@ def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
                 "expr": query.select(matchers),
                 "legendFormat": query.legend,
                 # The last value of a range would outlive its series, such as a resolved alert.
-                **({"instant": True, "range": False} if table or panel.kind is Kind.STAT else {}),
+                **(
+                    {"instant": True, "range": False}
+                    if table or panel.kind is PanelKind.STAT
+                    else {}
+                ),
                 **({"format": "table"} if table else {}),
             }
             for number, query in enumerate(panel.queries)
@@ -180,7 +191,7 @@ def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
 
 
 def _defaults(panel: Panel) -> dict[str, Any]:
-    graph, table = panel.kind is Kind.GRAPH, panel.kind is Kind.TABLE
+    graph, table = panel.kind is PanelKind.GRAPH, panel.kind is PanelKind.TABLE
     lines = {"thresholdsStyle": {"mode": "dashed" if panel.colours.thresholds else "off"}}
     return {
         "unit": panel.unit.grafana,
@@ -189,7 +200,7 @@ def _defaults(panel: Panel) -> dict[str, Any]:
         "color": _STYLES[panel.kind].colour,
         "thresholds": _thresholds(panel.colours),
         **({"min": 0} if graph else {}),
-        **({"decimals": 0} if panel.unit is Unit.COUNT and not table else {}),
+        **({"decimals": 0} if panel.unit is PanelUnit.COUNT and not table else {}),
         "custom": _STYLES[panel.kind].custom | (lines if graph else {}),
     }
 

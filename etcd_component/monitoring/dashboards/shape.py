@@ -29,7 +29,7 @@ class Colours(NamedTuple):
         return [self.base, *(colour for at, colour in self.thresholds if at <= value)][-1]
 
 
-class Kind(Enum):
+class PanelKind(Enum):
     """How a panel is drawn, in programs that offer the choice."""
 
     GRAPH = "graph"
@@ -41,7 +41,7 @@ class Kind(Enum):
     """A row for each instance, a column for each query."""
 
 
-class Unit(Enum):
+class PanelUnit(Enum):
     """Unit of a panel's values."""
 
     COUNT = ("short",)
@@ -72,12 +72,12 @@ class Needs(StrEnum):
     EXPORTER = "no node metrics: set etcd_exporter_port"
 
 
-class Query(NamedTuple):
+class PanelQuery(NamedTuple):
     """An expression and the name of each of its series, which may hold `{{label}}`."""
 
     expr: str
     legend: str = "{{ins}}"
-    unit: Unit | None = None
+    unit: PanelUnit | None = None
     """If it differs from the panel's."""
     value_names: tuple[str, ...] = ()
     """Texts for the values 0, 1 and so on."""
@@ -94,9 +94,9 @@ class Panel(NamedTuple):
 
     title: str
     description: str
-    unit: Unit
-    queries: tuple[Query, ...]
-    kind: Kind = Kind.GRAPH
+    unit: PanelUnit
+    queries: tuple[PanelQuery, ...]
+    kind: PanelKind = PanelKind.GRAPH
     colours: Colours = Colours()
     needs: Needs | None = None
 

@@ -10,7 +10,15 @@ from itertools import accumulate, pairwise
 from typing import Any
 
 from etcd_component.monitoring.dashboards.boards import CLUSTER, INSTANCE, OVERVIEW
-from etcd_component.monitoring.dashboards.shape import Board, Colour, Kind, Needs, Panel, Query, Row
+from etcd_component.monitoring.dashboards.shape import (
+    Board,
+    Colour,
+    Needs,
+    Panel,
+    PanelKind,
+    PanelQuery,
+    Row,
+)
 from etcd_component.monitoring.monitored_cluster import JOB, MonitoredCluster, MonitoredMember
 
 _WIDTH = 12
@@ -65,7 +73,7 @@ def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel,
         (panel, _WIDTH // len(line))
         for line in row
         for panel in line
-        if is_met[panel.needs] and panel.kind is not Kind.TABLE
+        if is_met[panel.needs] and panel.kind is not PanelKind.TABLE
     ]
     while left:
         count = sum(total <= _WIDTH for total in accumulate(width for _, width in left))
@@ -76,7 +84,8 @@ def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel,
 def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
     factor = panel.unit.factor
     queries = [
-        query if panel.kind is Kind.GRAPH else _by_state(panel, query) for query in panel.queries
+        query if panel.kind is PanelKind.GRAPH else _by_state(panel, query)
+        for query in panel.queries
     ]
     expressions = (query.select(matchers) for query in queries)
     return {
@@ -90,7 +99,7 @@ def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
     }
 
 
-def _by_state(panel: Panel, query: Query) -> Query:
+def _by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
     """The query with a series for each range of values, since a line has one colour."""
     bounds = [at for at, _ in panel.colours.thresholds]
     names = query.range_names or query.value_names
@@ -99,7 +108,7 @@ def _by_state(panel: Panel, query: Query) -> Query:
         tests = (f" {sign} {at}" for sign, at in ((">=", low), ("<", high)) if at is not None)
         colour = panel.colours.base if low is None else panel.colours.of(low)
         series = "shown" + "".join(tests)
-        shows_health = panel.kind is Kind.TIMELINE and panel.colours.base is Colour.CRITICAL
+        shows_health = panel.kind is PanelKind.TIMELINE and panel.colours.base is Colour.CRITICAL
         if shows_health and colour is Colour.OK:
             # One line for all, or the legend would list a dead member as healthy too.
             series = f"max({series})"
@@ -108,4 +117,4 @@ def _by_state(panel: Panel, query: Query) -> Query:
             labels += f', "state", "{names[number]}"'
         parts.append(f"label_set({series}, {labels})")
     legend = query.legend + (" {{state}}" if names else "")
-    return Query(f"with (shown = {query.expr}) {' or '.join(parts)}", legend)
+    return PanelQuery(f"with (shown = {query.expr}) {' or '.join(parts)}", legend)

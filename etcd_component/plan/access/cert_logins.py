@@ -8,7 +8,7 @@ a CA at once, wherever an update is interrupted.
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
 from etcd_component.model import EXTERNAL, Authority, Cluster
@@ -158,7 +158,7 @@ def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
         Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
         Remedy(
             "put {unused} in its place in {ca_trusted}, which generates another",
-            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+            ca_trusted=Edit("etcd_ca_trusted", EditKind.SET),
             unused=unused,
         ),
     )

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -30,8 +30,8 @@ def _auth(plan: ClusterPlan) -> Iterator[Problem]:
             ),
             Remedy(
                 "delete {auth}, and declare the users of your clients in {clients} or {etcd_users}",
-                auth=Edit("etcd_auth", Change.DELETE),
-                clients=Edit("etcd_clients", Change.SET),
+                auth=Edit("etcd_auth", EditKind.DELETE),
+                clients=Edit("etcd_clients", EditKind.SET),
             ),
         )
 
@@ -66,7 +66,7 @@ def authentication_is_off(plan: ClusterPlan) -> Iterator[Problem]:
         text = "authentication is off, so any client with a certificate has full access"
         remedy = Remedy(
             "Declare the clients in {clients}, {logins}, then set {auth}",
-            clients=Edit("etcd_clients", Change.SET),
+            clients=Edit("etcd_clients", EditKind.SET),
             logins=by_hand(Action.OTHER, "give them their logins"),
             auth=Edit("etcd_auth", True),
         )
@@ -88,7 +88,7 @@ def expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
         )
         remedy = Remedy(
             "set {key}, or {rotate}",
-            key=Edit("etcd_ca_key", Change.SET),
+            key=Edit("etcd_ca_key", EditKind.SET),
             rotate=_rotate(plan.cluster),
         )
         yield Problem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")

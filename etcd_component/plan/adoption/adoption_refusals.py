@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import releases
 from etcd_component.model.adoption import Adoption
@@ -37,7 +37,7 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
             ),
             Remedy(
                 "delete {edit}; to adopt another cluster, use another stack",
-                edit=Edit("etcd_adopt", Change.DELETE),
+                edit=Edit("etcd_adopt", EditKind.DELETE),
             ),
         )
     elif claimed := [
@@ -52,7 +52,7 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
             ),
             Remedy(
                 "delete {edit} to create that cluster; to adopt one, use another stack",
-                edit=Edit("etcd_adopt", Change.DELETE),
+                edit=Edit("etcd_adopt", EditKind.DELETE),
             ),
         )
 
@@ -89,7 +89,7 @@ def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
             ),
             Remedy(
                 "delete {edit}; to adopt another cluster, use another stack",
-                edit=Edit("etcd_adopt", Change.DELETE),
+                edit=Edit("etcd_adopt", EditKind.DELETE),
             ),
         )
     new = [each.name for each in plan.cluster.present if not plan.previous.of(each.name).binary]

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice import clients
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login, numbers
 from etcd_component.inventory.running import running_release
@@ -13,7 +13,7 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.found import Found, oldest_version
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 
 def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
@@ -41,21 +41,23 @@ def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
     )
 
 
-def problems(settings: Settings, found: Found) -> Iterator[Finding]:
+def problems(settings: Settings, found: Found) -> Iterator[MachineFinding]:
     """Why the release of an upgrade cannot be installed beside that of a running member."""
     version = settings.version
     if found.installed or found.version == version or not can_switch(found.version, version):
         return
     if settings.install not in {"archive", "upload"}:
-        yield Finding(
+        yield MachineFinding(
             Text(
                 "the adoption upgrades etcd to {version}, and with {etcd_install:{install}} that"
                 " would replace the program which a member goes back to if it fails",
                 version=version,
                 install=settings.install,
             ),
-            Remedy("set {install} to archive or upload", install=Edit("etcd_install", Change.SET)),
+            Remedy(
+                "set {install} to archive or upload", install=Edit("etcd_install", EditKind.SET)
+            ),
         )
     elif not settings.archive_sha256:
         problem = f"the adoption upgrades etcd to {version}, whose checksum is unknown"
-        yield Finding(problem, releases.how_to_add(version))
+        yield MachineFinding(problem, releases.how_to_add(version))

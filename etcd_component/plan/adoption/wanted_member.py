@@ -69,8 +69,8 @@ def _signer(settings: Settings) -> str | None:
     return "".join(certificates_in(own or "")[:1])
 
 
-def _found(permission: Permission) -> permissions.Permission:
-    return permissions.Permission.of(permission.access, *permission.span)
+def _found(permission: Permission) -> permissions.RangePermission:
+    return permissions.RangePermission.of(permission.access, *permission.span)
 
 
 def _users(cluster: Cluster) -> tuple[User, ...]:

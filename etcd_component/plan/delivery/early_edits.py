@@ -10,7 +10,7 @@ from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import coverage, endings, shown
 from etcd_component.plan.delivery.endings import Ending
-from etcd_component.plan.delivery.shown import Obstacle, Reason, Reports, Successor
+from etcd_component.plan.delivery.shown import HandoverObstacle, Reason, Reports, Successor
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import accepting, without_edit
 from etcd_component.plan.patroni.risk import RESUME
@@ -18,11 +18,16 @@ from etcd_component.plan.pki import trust_change
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.access.hold import lasting_user
-from etcd_component.shared.patroni.scope import Reading
-from etcd_component.shared.protocol.delivery import CERTIFICATE, TRUST, Report, Settings
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import (
+    CERTIFICATE,
+    TRUST,
+    DeliveryReport,
+    FoundSettings,
+)
 
 _NEXT_LINE = ".\n  "
-_UNREAD = PatroniView(Reading(error="they were not read"))
+_UNREAD = PatroniView(ScopesReading(error="they were not read"))
 _HELD = frozenset({table.PASSWORD, table.REMOVED_USER})
 _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNING}
 
@@ -77,13 +82,13 @@ class Evidence:
         self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
         self.endings = endings.planned(plan) if self._reports else []
 
-    def blocking(self, ending: Ending) -> list[Obstacle]:
+    def blocking(self, ending: Ending) -> list[HandoverObstacle]:
         """Return the obstacles for which the edit is refused."""
         found = [] if ending.has_begun else self.endangered(ending)
         accepted = self._plan.cluster.settings.accept_demotion
         return [each for each in found if not shown.is_waived(each, self.view.reading, accepted)]
 
-    def endangered(self, ending: Ending) -> list[Obstacle]:
+    def endangered(self, ending: Ending) -> list[HandoverObstacle]:
         """Return the obstacles of all clients that the edit may cut off."""
         found = {
             each.text: each
@@ -121,15 +126,15 @@ class Evidence:
             if program.is_running and program.prefix == prefix
         }
 
-    def _without_own_login(self) -> list[Obstacle]:
+    def _without_own_login(self) -> list[HandoverObstacle]:
         clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
         return [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
 
-    def _besides(self, found: Sequence[Obstacle]) -> frozenset[str]:
+    def _besides(self, found: Sequence[HandoverObstacle]) -> frozenset[str]:
         delivered = frozenset(each.prefix for each in self._delivered().scopes)
         return delivered.difference(*(each.prefixes for each in found))
 
-    def _delivered(self) -> Reading:
+    def _delivered(self) -> ScopesReading:
         """Leave out the scopes whose files are copied by hand, which have their own guard."""
         reading = self.view.reading
         scopes = (each for each in reading.scopes if coverage.delivering(self._plan, each.prefix))
@@ -139,7 +144,7 @@ class Evidence:
         programs = shown.own_programs(self._reports[client.name].values())
         return any(p.settings.certificate and not ending.spares(p.settings) for p in programs)
 
-    def _against(self, client: Client, ending: Ending) -> list[Obstacle]:
+    def _against(self, client: Client, ending: Ending) -> list[HandoverObstacle]:
         judged = {
             name: {address: _judged(each, ending) for address, each in reports.items()}
             for name, reports in self._reports.items()
@@ -148,7 +153,7 @@ class Evidence:
 
     def _unshown(
         self, client: Client, reports: Mapping[str, Reports], successor: Successor
-    ) -> list[Obstacle]:
+    ) -> list[HandoverObstacle]:
         # The recorded servers stand for those of Outputs, and Patroni's keys reveal any other.
         known = client.delivery and replace(client.delivery, is_complete=True)
         return shown.unshown(
@@ -160,10 +165,10 @@ class Evidence:
         )
 
 
-def _judged(report: Report, ending: Ending) -> Report:
+def _judged(report: DeliveryReport, ending: Ending) -> DeliveryReport:
     """Compare the certificates with what the edit needs, and no longer with the state."""
 
-    def compared(seen: Settings) -> Settings:
+    def compared(seen: FoundSettings) -> FoundSettings:
         others = tuple(each for each in seen.differs if each not in {CERTIFICATE, TRUST})
         lacking = () if ending.spares(seen) else (CERTIFICATE, TRUST)
         return replace(seen, differs=others + lacking)
@@ -173,7 +178,7 @@ def _judged(report: Report, ending: Ending) -> Report:
 
 
 def _ways(
-    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[Obstacle]
+    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[HandoverObstacle]
 ) -> Iterator[str]:
     """A refused update delivers nothing, so only one without the edit brings missing files."""
     if not ending.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):

@@ -11,7 +11,7 @@ from etcd_component.plan.delivery.shown import Successor
 from etcd_component.plan.pki import ca_rotation, trust_change
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.delivery import Settings
+from etcd_component.shared.protocol.delivery import FoundSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,7 @@ class Ending:
     event: str
     """What happens, as a clause."""
     successor: Successor
-    spares: Callable[[Settings], bool]
+    spares: Callable[[FoundSettings], bool]
     """Whether a server's files still work afterwards. They need not be the newest for that."""
     suspects: tuple[Client, ...]
     """The clients that must be shown. Any other counts only if it is seen to be cut off."""
@@ -72,7 +72,7 @@ def _of_removed_cas(plan: ClusterPlan) -> Iterator[Ending]:
     previous, trust = plan.previous, plan.pki.trust
     staying = certificates.parse("\n".join(trust.pems.values()))
 
-    def spares(seen: Settings) -> bool:
+    def spares(seen: FoundSettings) -> bool:
         own = certificates.first(seen.certificate)
         return own is not None and any(ca.may_have_signed(own) for ca in staying)
 

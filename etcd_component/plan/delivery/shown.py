@@ -13,12 +13,12 @@ from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.shared.patroni.acceptance import is_accepted
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
-from etcd_component.shared.protocol.delivery import Program, Report, Settings
+from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
 from etcd_component.state.records.handover import Handover
 
-Reports = Mapping[str, Report]
+Reports = Mapping[str, DeliveryReport]
 """What one client has on its servers, by their addresses."""
 
 
@@ -48,7 +48,7 @@ class Reason(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Obstacle:
+class HandoverObstacle:
     """One server, or one program on it, that is not shown."""
 
     server: str
@@ -77,12 +77,12 @@ _PROGRAMS = {PATRONI: "Patroni", VIP_MANAGER: "vip-manager"}
 def obstacles(
     client: Client,
     reports: Reports,
-    reading: Reading,
+    reading: ScopesReading,
     accepted: Collection[str],
     successor: Successor,
     *,
-    others: Iterable[Report] = (),
-) -> list[Obstacle]:
+    others: Iterable[DeliveryReport] = (),
+) -> list[HandoverObstacle]:
     """Return what keeps the predecessor valid; nothing if it may end.
 
     `accepted` is `etcd_accept_demotion`. `others` are the reports of the cluster's other clients,
@@ -95,14 +95,14 @@ def obstacles(
 def unshown(
     client: Client,
     reports: Reports,
-    reading: Reading,
+    reading: ScopesReading,
     successor: Successor,
     *,
-    others: Iterable[Report] = (),
-) -> list[Obstacle]:
+    others: Iterable[DeliveryReport] = (),
+) -> list[HandoverObstacle]:
     """Return all obstacles, also those of scopes that are paused or whose demotion is accepted."""
     listed = [each.address for each in client.delivery.servers] if client.delivery else []
-    unasked = Report(client.name, "it was not asked", has_answered=False)
+    unasked = DeliveryReport(client.name, "it was not asked", has_answered=False)
     reports = dict.fromkeys(listed, unasked) | {**reports}
     scopes = scopes_of(client.kind, client.permission.key, reading)
     found = [
@@ -121,8 +121,11 @@ def unshown(
 
 
 def without_successor(
-    handover: Handover, successors: Sequence[Client], reading: Reading, accepted: Collection[str]
-) -> list[Obstacle]:
+    handover: Handover,
+    successors: Sequence[Client],
+    reading: ScopesReading,
+    accepted: Collection[str],
+) -> list[HandoverObstacle]:
     """Return an obstacle for each live scope of a retired client that no successor covers."""
     keys = tuple(each.permission.key for each in successors)
     if handover.kind != PATRONI or handover.keys.startswith(keys):
@@ -136,31 +139,33 @@ def without_successor(
     return [each for each in found if not is_waived(each, reading, accepted)]
 
 
-def is_waived(obstacle: Obstacle, reading: Reading, accepted: Collection[str]) -> bool:
+def is_waived(
+    obstacle: HandoverObstacle, reading: ScopesReading, accepted: Collection[str]
+) -> bool:
     """Tell whether each scope that may depend on the server is paused or may be demoted."""
     return bool(obstacle.prefixes) and all(
         may_be_cut_off(each, reading, accepted) for each in obstacle.prefixes
     )
 
 
-def may_be_cut_off(prefix: str, reading: Reading, accepted: Collection[str]) -> bool:
+def may_be_cut_off(prefix: str, reading: ScopesReading, accepted: Collection[str]) -> bool:
     """Tell whether a scope is paused or may be demoted."""
     return is_accepted(prefix, accepted) or _is_paused(prefix, reading)
 
 
-def scopes_of(kind: str, keys: str, reading: Reading) -> list[Scope]:
+def scopes_of(kind: str, keys: str, reading: ScopesReading) -> list[Scope]:
     """Return the scopes that a client with this prefix or key may run or follow."""
     if kind == VIP_MANAGER:
         return [each for each in reading.scopes if keys.startswith(each.prefix)]
     return [each for each in reading.scopes if kind == PATRONI and each.prefix.startswith(keys)]
 
 
-def own_programs(reports: Iterable[Report]) -> list[Program]:
+def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
     """Return the programs that use this cluster, and neither another etcd nor other keys."""
     return [each for report in reports for each in report.programs if not each.is_foreign]
 
 
-def _is_paused(prefix: str, reading: Reading) -> bool:
+def _is_paused(prefix: str, reading: ScopesReading) -> bool:
     scope = None if reading.is_stale else reading.scope(prefix)
     return bool(scope and scope.stays_paused and (scope.is_paused or scope.is_live))
 
@@ -180,17 +185,19 @@ def _all_prefixes(client: Client, reports: Reports, scopes: Sequence[Scope]) -> 
     return tuple(sorted(known)) or (keys,)
 
 
-def _obstacle(server: str, reason: Reason, text: str, fix: str = "", prefix: str = "") -> Obstacle:
+def _obstacle(
+    server: str, reason: Reason, text: str, fix: str = "", prefix: str = ""
+) -> HandoverObstacle:
     remedy = by_hand(Action.OTHER, fix) if fix else Remedy("")
-    return Obstacle(server, reason, text, remedy, (prefix,) if prefix else ())
+    return HandoverObstacle(server, reason, text, remedy, (prefix,) if prefix else ())
 
 
 # ---- the servers
 
 
 def _of_server(
-    client: Client, address: str, report: Report, successor: Successor
-) -> Iterator[Obstacle]:
+    client: Client, address: str, report: DeliveryReport, successor: Successor
+) -> Iterator[HandoverObstacle]:
     if not report.has_answered:
         fix = f"bring it back, or delete it from the `hosts` of {client.name} if it is gone"
         text = f"{address} does not answer ({report.error})"
@@ -211,7 +218,7 @@ def _of_server(
 
 
 def _of_program(
-    client: Client, address: str, program: Program, error: str, successor: Successor
+    client: Client, address: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
     """Return the first reason that applies, with its text and its fix."""
     name = _PROGRAMS.get(client.kind, program.unit or client.name)
@@ -232,7 +239,7 @@ def _of_program(
 
 
 def _of_process(
-    client: Client, who: str, program: Program, error: str, successor: Successor
+    client: Client, who: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
     """Patroni reads certificates and CAs for each connection, an API server only the former."""
     cause = f" ({error})" if error else ""
@@ -249,7 +256,7 @@ def _of_process(
     return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
 
 
-def _lacks(settings: Settings, successor: Successor) -> str:
+def _lacks(settings: FoundSettings, successor: Successor) -> str:
     parts = [part for part, of in _PARTS.items() if of in successor and part in settings.differs]
     if parts:
         return f"lacks the new {join_words(parts)}"
@@ -263,7 +270,7 @@ def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
     return Reason.LOGIN_FAILS, f"a login with the settings of {who} fails (" + error + ")", fix
 
 
-def _restart(client: Client, program: Program) -> str:
+def _restart(client: Client, program: ClientProgram) -> str:
     restart = f"run `systemctl restart {program.unit}` there" if program.unit else "restart it"
     if client.kind != PATRONI:
         return restart
@@ -277,7 +284,9 @@ def _restart(client: Client, program: Program) -> str:
 # ---- Patroni's keys
 
 
-def _of_keys(keys: str, reading: Reading, known: Sequence[str] = ()) -> Iterator[Obstacle]:
+def _of_keys(
+    keys: str, reading: ScopesReading, known: Sequence[str] = ()
+) -> Iterator[HandoverObstacle]:
     """The whole prefix depends on this obstacle, because it may have more scopes than `known`."""
     if reading.error or reading.is_stale:
         fix = "correct what `etcd-cluster status` reports"
@@ -290,14 +299,14 @@ def _of_keys(keys: str, reading: Reading, known: Sequence[str] = ()) -> Iterator
     yield replace(obstacle, prefixes=tuple(sorted({keys, *known})))
 
 
-def _may_hide_scopes(keys: str, reading: Reading) -> bool:
+def _may_hide_scopes(keys: str, reading: ScopesReading) -> bool:
     """The search reads a declared prefix by itself, so only a crowd within that can hide one."""
     return not reading.scope(keys) and any(each.startswith(keys) for each in reading.skipped)
 
 
 def _of_members(
-    client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[Report]
-) -> Iterator[Obstacle]:
+    client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[DeliveryReport]
+) -> Iterator[HandoverObstacle]:
     """Find the members by name, because they may advertise other addresses than `hosts` has."""
     silent = {address for address, each in reports.items() if not each.has_answered}
     programs = own_programs(reports.values())
@@ -313,18 +322,18 @@ def _of_members(
                 yield _unlisted(client, reports, scope, member)
 
 
-def _has_foreign_identity(program: Program) -> bool:
+def _has_foreign_identity(program: ClientProgram) -> bool:
     return not {delivery.USER, delivery.CERTIFICATE}.isdisjoint(program.settings.differs)
 
 
-def _accounts_for(program: Program, scope: Scope, member: Server) -> bool:
+def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
     """A key outlives its Patroni for `ttl`, but one that is still renewed has another process."""
     has_ended = scope.is_silent(member) or member.state == "stopped"
     is_same = (program.prefix, program.name) == (scope.prefix, member.name)
     return is_same and (program.is_running or has_ended)
 
 
-def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> Obstacle:
+def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> HandoverObstacle:
     at = f" ({join_words(member.hosts)})" if member.hosts else ""
     text = f"{member.name}{at} is a live member of scope {scope.name}"
     fix = "add its server there"

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Self
 
-from etcd_component.advice.remedy import Action, Change, Command, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import InvalidInventory
@@ -88,7 +88,7 @@ def _objection(resource: ResourceRecord) -> tuple[str, Remedy] | None:
                 Remedy(
                     "raise {repair} on its {host} to reinstall its files, or {etcd_rejoin} to have"
                     " it join again with the data of the others",
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    repair=Edit("etcd_repair", EditKind.RAISE),
                 )
             ),
         )

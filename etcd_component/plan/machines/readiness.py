@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
 from etcd_component.model.errors import masked
 from etcd_component.plan.machines import replaced_machines
-from etcd_component.plan.observations import NO_CLAIM, NO_DATA, Machine
+from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
@@ -48,7 +48,7 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
         yield from replaced_machines.refusals(plan, gone, empty)
 
 
-def _not_ready(machine: Machine, answer: Answer) -> Problem:
+def _not_ready(machine: HostingMachine, answer: Answer) -> Problem:
     text = Text("{name} is not ready yet ({why})", name=machine.name, why=masked(answer.problem))
     return Problem("", text, answer.remedy, is_warning=True, separator="; if that lasts, ")
 
@@ -84,7 +84,7 @@ def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
     return ""
 
 
-def _no_login(machine: Machine, answer: Answer) -> Problem:
+def _no_login(machine: HostingMachine, answer: Answer) -> Problem:
     seconds = machine.node.login.boot_seconds
     fix = answer.remedy or by_hand(
         Action.LOOK,

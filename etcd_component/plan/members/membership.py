@@ -20,7 +20,7 @@ from etcd_component.plan.types import (
 )
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.instance import InstanceRecord, Rollout
+from etcd_component.state.records.instance import InstanceRecord, RolloutRecord
 
 
 def planned(
@@ -119,7 +119,11 @@ def _gets_new_files(applied: InstanceRecord, cluster: Cluster, files: MemberFile
 
 
 def _is_outdated(
-    last: Rollout | None, version: str, files: MemberFiles, bundle: str | None, key: str | None
+    last: RolloutRecord | None,
+    version: str,
+    files: MemberFiles,
+    bundle: str | None,
+    key: str | None,
 ) -> bool:
     """Compare with a member's last rollout. The CA bundle and the token key are None if new."""
     if last is None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
@@ -56,7 +56,7 @@ def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
             " adoption",
             Remedy(
                 "set {ca_key} in the same edit, so that one can be issued for the new address",
-                ca_key=Edit("etcd_ca_key", Change.SET),
+                ca_key=Edit("etcd_ca_key", EditKind.SET),
             ),
         )
 

@@ -19,7 +19,7 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
 
 _NEXT_LINE = ".\n  "
@@ -113,7 +113,7 @@ def possible(stack: StackPlan) -> Iterator[Problem]:
 def unjudged(stack: StackPlan) -> Iterator[Problem]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
-        seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(Reading()))
+        seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
         if _is_declared(plan) and not seen.live:
             for risk in settings.of_election(plan, Scope("")):
                 text = "with its default times, Patroni demotes its primary if " + risk.condition

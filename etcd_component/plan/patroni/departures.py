@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping
 
 from etcd_component.model import Node
-from etcd_component.plan.patroni.types import Change, Departure
+from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import ClusterPlan, Mode, names_of
 
 
@@ -18,7 +18,7 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
     arriving = frozenset({*readdressed, *names_of([*plan.joining, *plan.rejoining])})
 
     def departure(
-        change: Change, going: Collection[str], voters: Mapping[str, Node | None]
+        change: DepartureKind, going: Collection[str], voters: Mapping[str, Node | None]
     ) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
@@ -29,19 +29,19 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
             known = frozenset() if is_unsure else founders
             yield Departure(change, tuple(going), others, known, arriving, is_urgent)
 
-    yield from departure(Change.NEW_ENDPOINT, readdressed, before)
+    yield from departure(DepartureKind.NEW_ENDPOINT, readdressed, before)
     if before and before.keys() <= {*readdressed}:
         return
     meanwhile = leaving | after
     if founders.isdisjoint(meanwhile):
-        yield from departure(Change.LOSS, _lost(plan), meanwhile)
+        yield from departure(DepartureKind.LOSS, _lost(plan), meanwhile)
     for each in plan.staying:
         rest = meanwhile.keys() - {each.name}
         restarts = each.name in after and (each.restarts or each.repeats_rollout)
         # A single other voter has no quorum during the restart, so knowing it is of no use.
         if restarts and len(rest) > 1 and founders.isdisjoint(rest):
-            yield from departure(Change.RESTART, [each.name], meanwhile)
-    yield from departure(Change.REMOVAL, leaving, after)
+            yield from departure(DepartureKind.RESTART, [each.name], meanwhile)
+    yield from departure(DepartureKind.REMOVAL, leaving, after)
 
 
 def _leaving(plan: ClusterPlan) -> dict[str, Node | None]:
@@ -74,12 +74,12 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
     )
 
 
-def _delays_cure(plan: ClusterPlan, change: Change) -> bool:
-    if change is Change.REMOVAL:
+def _delays_cure(plan: ClusterPlan, change: DepartureKind) -> bool:
+    if change is DepartureKind.REMOVAL:
         return False  # Members leave after all other steps.
     if plan.pki.replaces_expired_ca:
         return True
-    if change is Change.RESTART:
+    if change is DepartureKind.RESTART:
         return any(each.raises_quota for each in plan.staying)
     # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts.
     return bool(_lost(plan) or plan.rejoining)

@@ -11,7 +11,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations.operations import CURES
-from etcd_component.shared.patroni.scope import Reading, Scope, client_prefix
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
 
 
 class Instructions:
@@ -20,7 +20,7 @@ class Instructions:
     def __init__(self, stack: StackPlan, plan: ClusterPlan) -> None:
         """Take what the review has seen of the cluster."""
         self._plan = plan
-        self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(Reading()))
+        self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
 
     def check(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
         """Say how to rule a risk out."""

@@ -10,12 +10,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words, some_of
-from etcd_component.plan.patroni.types import Change, Departure, Wait
+from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 
 _MOST_NAMES = 8
@@ -31,7 +31,7 @@ _IF_CUT_OFF = (
 )
 
 
-def exposed(plan: ClusterPlan, reading: Reading) -> list[Scope]:
+def exposed(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
     """Return the scopes to wait for. A member that is late with its renewal may yet come back."""
     settings = plan.cluster.settings
     used = [each for each in reading.scopes if each.servers]
@@ -63,7 +63,9 @@ def wait_before(
         " primary"
     )
     # A higher quota takes effect with the restarts. A removal comes later, and frees no space.
-    needs_space = departure.change is not Change.REMOVAL and any(s.is_full for s in seen.values())
+    needs_space = departure.change is not DepartureKind.REMOVAL and any(
+        s.is_full for s in seen.values()
+    )
     if departure.delays_cure or needs_space or not (usable and going & serving):
         text = f"{reason}. A recovery comes first, so the update does not wait for that"
         return Wait(0, subject, text, _IF_CUT_OFF)
@@ -87,7 +89,7 @@ def announced(stack: StackPlan) -> Iterator[Problem]:
             continue
         scopes = exposed(plan, stack.observed.patroni[name].reading)
         waited = 0
-        for change in Change:
+        for change in DepartureKind:
             departures = [each for each in plan.departures if each.change is change]
             wait = longest_wait(departures, scopes, seen)
             if wait and not 0 < wait.seconds <= waited:

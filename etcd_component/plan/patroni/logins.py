@@ -33,14 +33,14 @@ from etcd_component.plan.patroni.risk import (
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import access_digest, passwords_digest
 from etcd_component.shared.access.hold import lasting_user
-from etcd_component.shared.access.permissions import Permission, covers
+from etcd_component.shared.access.permissions import RangePermission, covers
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, client_prefix
 
-_EVERYTHING = (Permission.of("readwrite", b"\0", NO_END),)
+_EVERYTHING = (RangePermission.of("readwrite", b"\0", NO_END),)
 _LONGEST_PREFIX = 253
 _LONGEST_STEM = 24
-_Rights = Mapping[str, Collection[Permission]]
+_Rights = Mapping[str, Collection[RangePermission]]
 
 
 class _Loss(Enum):
@@ -216,7 +216,7 @@ class Logins:
         wide = [name for name in able if self._reads_all_groups(self._before[name], scope)]
         return wide if wide and scope.prefix.endswith("/0/") else able
 
-    def _reads_all_groups(self, rights: Collection[Permission], scope: Scope) -> bool:
+    def _reads_all_groups(self, rights: Collection[RangePermission], scope: Scope) -> bool:
         return _can_read(rights, client_prefix(scope.prefix, self._prefixes))
 
     def _suffices(self, user: str, scope: Scope) -> bool:
@@ -231,7 +231,7 @@ class Logins:
     def _planned_rights(self) -> _Rights:
         cluster, former = self._plan.cluster, self._plan.previous.declared
         users: dict[str, Collection[str]] = {}
-        roles: dict[str, Collection[Permission]] = {}
+        roles: dict[str, Collection[RangePermission]] = {}
         if self._settings.unmanaged_access != "remove":
             users = {k: v for k, v in self._seen.users.items() if k not in former.get("users", ())}
             roles = {k: v for k, v in self._seen.roles.items() if k not in former.get("roles", ())}
@@ -239,7 +239,9 @@ class Logins:
         users |= {k: v for k, v in self._seen.users.items() if k in hold.users}
         roles |= {k: v for k, v in self._seen.roles.items() if k in hold.roles}
         for role in cluster.all_roles:
-            roles[role.name] = [Permission.of(each.access, *each.span) for each in role.permissions]
+            roles[role.name] = [
+                RangePermission.of(each.access, *each.span) for each in role.permissions
+            ]
         return _rights(users | {user.name: user.roles for user in cluster.all_users}, roles)
 
     def _loss(self, user: str, scope: Scope) -> _Loss | None:
@@ -459,13 +461,13 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
     }
 
 
-def _can_run(rights: Collection[Permission], scope: Scope) -> bool:
+def _can_run(rights: Collection[RangePermission], scope: Scope) -> bool:
     """Tell whether a user can read the whole scope in one request, and hold its leader's key."""
     leader = scope.prefix.encode(errors="surrogateescape") + b"leader"
     return _can_read(rights, scope.prefix) and covers(rights, "write", leader, leader + b"\0")
 
 
-def _can_read(rights: Collection[Permission], prefix: str) -> bool:
+def _can_read(rights: Collection[RangePermission], prefix: str) -> bool:
     first = prefix.encode(errors="surrogateescape")
     return covers(rights, "read", first, prefix_end(first))
 

@@ -7,7 +7,7 @@ from enum import Enum
 from etcd_component.model import Node
 
 
-class Change(Enum):
+class DepartureKind(Enum):
     """The ways to take a member away, in the order of an update. Messages use the values."""
 
     NEW_ENDPOINT = "change of the endpoint"
@@ -20,7 +20,7 @@ class Change(Enum):
 class Departure:
     """Voters that stop serving at their endpoints, so that Patroni must know another one."""
 
-    change: Change
+    change: DepartureKind
     going: tuple[str, ...]
     others: Mapping[str, Node | None] = field(repr=False)
     """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""

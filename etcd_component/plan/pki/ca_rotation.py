@@ -6,7 +6,7 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -122,6 +122,6 @@ def _other_issuer(plan: ClusterPlan) -> Problem:
         ),
         Remedy(
             "keep that CA, by default 1, before any new one in {ca_trusted}",
-            ca_trusted=Edit("etcd_ca_trusted", Change.SET),
+            ca_trusted=Edit("etcd_ca_trusted", EditKind.SET),
         ),
     )

@@ -5,7 +5,7 @@ No trial shows this: the agent and the peers use TLS 1.3, which ignores the sett
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
@@ -25,7 +25,7 @@ def only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
             " clients with TLS 1.2 would be refused",
             Remedy(
                 "add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in {options}",
-                options=Edit("etcd_options", Change.SET),
+                options=Edit("etcd_options", EditKind.SET),
             ),
         )
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.plan.access.client_commands import recipients
@@ -14,7 +14,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 _EXCHANGE: Final = Remedy(
     "an external CA is not exchanged for another in place: restore the old {ca_cert}, {rotate}. A"
     " renewal needs no rotation if it keeps key, subject and subjectKeyIdentifier",
-    ca_cert=Edit("etcd_ca_cert", Change.REVERT),
+    ca_cert=Edit("etcd_ca_cert", EditKind.REVERT),
     rotate=by_hand(Action.OTHER, "rotate to a generated CA, and then to the new one"),
 )
 
@@ -31,8 +31,8 @@ def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
     if EXTERNAL in _needed(plan, signer) and not settings.ca_cert:
         return Remedy(
             "restore {ca_cert} and any {ca_key}; {updates}",
-            ca_cert=Edit("etcd_ca_cert", Change.REVERT),
-            ca_key=Edit("etcd_ca_key", Change.REVERT),
+            ca_cert=Edit("etcd_ca_cert", EditKind.REVERT),
+            ca_key=Edit("etcd_ca_key", EditKind.REVERT),
             updates=join("; ", updates),
         )
     return Remedy("{updates}", updates=join("; ", updates))
@@ -81,8 +81,8 @@ def _last_update(cluster: Cluster) -> Remedy:
         return Remedy("then set {trusted}, and run {up}", trusted=trusted, up=UP)
     return Remedy(
         "then repeat this edit, without {trusted} and {signing}, and run {up}",
-        trusted=Edit("etcd_ca_trusted", Change.DELETE),
-        signing=Edit("etcd_ca_signing", Change.DELETE),
+        trusted=Edit("etcd_ca_trusted", EditKind.DELETE),
+        signing=Edit("etcd_ca_signing", EditKind.DELETE),
         up=UP,
     )
 

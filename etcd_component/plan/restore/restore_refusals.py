@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Restore
 from etcd_component.model.words import join_words
@@ -10,7 +10,7 @@ from etcd_component.plan.observations import SnapshotFile
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.restore import fencing
 from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.restore.restoring import over_quota
 
 
@@ -37,7 +37,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
             ),
             Remedy(
                 "{older}delete rm_former_data, and set it once restore {number} is done",
-                edit=Edit("etcd_restore.rm_former_data", Change.DELETE),
+                edit=Edit("etcd_restore.rm_former_data", EditKind.DELETE),
                 older=older if last else "",
                 number=number,
             ),
@@ -114,21 +114,21 @@ def unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
             yield Problem(plan.place, text, fault.fix)
 
 
-def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> Finding | None:
+def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | None:
     if not file.exists:
-        return Finding(
+        return MachineFinding(
             f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
             by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
         )
     if not file.is_readable:
         fix = by_hand(Action.OTHER, "give your user access to it")
-        return Finding(f"{file.path} cannot be read", fix)
+        return MachineFinding(f"{file.path} cannot be read", fix)
     if file.is_encrypted:
         fix = by_hand(Action.OTHER, "add its passphrase or identity")
-        return None if wanted.keys else Finding(f"{file.name} is encrypted", fix)
+        return None if wanted.keys else MachineFinding(f"{file.name} is encrypted", fix)
     if file.damage is not None:
         fix = by_hand(Action.OTHER, "copy it again, or set `from` to another snapshot")
-        return Finding(f"{file.name} cannot be restored: {file.damage}", fix)
+        return MachineFinding(f"{file.name} cannot be restored: {file.damage}", fix)
     return over_quota(file.name, file.size, quota)
 
 

@@ -12,7 +12,7 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 _NAMED = 5
 """A message names at most this many users."""
@@ -50,7 +50,7 @@ def _patroni_users(settings: Settings) -> list[str]:
     return [each.name for each in patroni if ROOT not in each.roles]
 
 
-def _locked_out_patroni(settings: Settings) -> Finding | None:
+def _locked_out_patroni(settings: Settings) -> MachineFinding | None:
     if not (settings.requires_login and versions.lists_members_for_root_only(settings.version)):
         return None
     names = _patroni_users(settings)
@@ -58,7 +58,7 @@ def _locked_out_patroni(settings: Settings) -> Finding | None:
         names.append("the users that Pigsty creates")
     if not names:
         return None
-    return Finding(
+    return MachineFinding(
         f"etcd {settings.version} lists its members only for the role root, so no release of"
         f" Patroni can start as {_some(names)}",
         Remedy(

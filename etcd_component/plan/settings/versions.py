@@ -6,7 +6,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
 
@@ -27,7 +27,7 @@ def unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
         for each, version in running.items()
     )
     survey = decide.Survey(tuple(members))
-    changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
+    changes = (decide.VersionChange(each.name, running[each], desired, survey) for each in changing)
     # One reason is enough: the update stops at the first member that refuses.
     if objection := next(filter(None, map(_objection, changes)), None):
         versions = join_words(sorted({running[each] for each in changing}))
@@ -43,5 +43,5 @@ def unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _objection(change: decide.Change) -> Finding | None:
+def _objection(change: decide.VersionChange) -> MachineFinding | None:
     return decide.skip_objection(change.begin, change.desired) or decide.objection(change)

@@ -92,8 +92,8 @@ def connection_resets(
 
 
 def _feasible(
-    steps: Sequence[table.Step], plan: ClusterPlan, seen: PatroniView | None
-) -> Sequence[table.Step]:
+    steps: Sequence[table.ClientStep], plan: ClusterPlan, seen: PatroniView | None
+) -> Sequence[table.ClientStep]:
     """Leave out a pause that is in force already, or that etcd cannot store."""
     others = [each for each in steps if not each.pauses]
     # A half-done restore may have stopped the members.
@@ -102,7 +102,7 @@ def _feasible(
         return others
     if seen and seen.write_obstacle:
         words = f"it cannot be paused while {seen.write_obstacle}, so it may demote its primary"
-        return [*others, table.Step(table.PATRONI, words)]
+        return [*others, table.ClientStep(table.PATRONI, words)]
     return steps
 
 
@@ -117,14 +117,16 @@ def _file_commands(
         yield f"    `{commands.write(first, kind)}`{likewise}"
 
 
-def _own(steps: Sequence[table.Step], need: ClientNeed, kinds: Collection[str]) -> list[table.Step]:
+def _own(
+    steps: Sequence[table.ClientStep], need: ClientNeed, kinds: Collection[str]
+) -> list[table.ClientStep]:
     """Return the steps for these kinds, without those that the update takes for all of them."""
     by_hand = {table.ALL, *need.by_hand} if need.by_hand else set()
     fitting = (step for step in steps if step.who in {table.ALL, *kinds})
     return [step for step in fitting if not step.is_by_hand or step.who in by_hand]
 
 
-def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.Step]:
+def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]:
     """Ask for the restarts that a delivery leaves out. An API server rereads its certificate."""
     rereading = {table.PATRONI, *([table.KUBERNETES] if need.need is table.CERTIFICATES else [])}
     for client in need.delivered if need.need.changes_files else ():
@@ -134,10 +136,10 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.Step]:
         is_watched = client.kind == table.VIP_MANAGER or (client.delivery and client.delivery.unit)
         if plan.delivery.handovers.to(client.name) and not is_watched:
             words += ". Without a `unit`, its former files stop working once the new ones are there"
-        yield table.Step(client.kind, words)
+        yield table.ClientStep(client.kind, words)
 
 
-def _lines(when: str, steps: Sequence[table.Step]) -> Iterator[str]:
+def _lines(when: str, steps: Sequence[table.ClientStep]) -> Iterator[str]:
     if steps:
         yield f"  {when}:"
         yield from (Text("    {step}", step=step) for step in steps)

@@ -10,7 +10,7 @@ from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.shown import Reports, own_programs
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview.changes.phrases import sentence
-from etcd_component.shared.protocol.delivery import PASSWORD, USER, Program, Report
+from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
 
 _PENDING = "which also applies any pending settings of PostgreSQL"
 
@@ -124,7 +124,7 @@ def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str
         yield f"Patroni is reloaded on {join_words(due)}, {_PENDING}"
 
 
-def _is_due(client: Client, report: Report, program: Program) -> bool:
+def _is_due(client: Client, report: DeliveryReport, program: ClientProgram) -> bool:
     if not program.is_running or program.problem:
         return False
     has_other_login = not {USER, PASSWORD}.isdisjoint(program.settings.differs)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.plan.types import ClusterPlan, UnfinishedDestroy
@@ -53,10 +53,10 @@ def _without_data(previous: ClusterRecord, destroy: UnfinishedDestroy) -> str:
         return Text(
             " without data; the others have no quorum, so {fix}",
             fix=Remedy(
-                "restore the data of one ({restore})", restore=Edit("etcd_restore", Change.RAISE)
+                "restore the data of one ({restore})", restore=Edit("etcd_restore", EditKind.RAISE)
             ),
         )
     return Remedy(
         "; a member whose data was deleted joins only with a higher {rejoin}",
-        rejoin=Edit("etcd_rejoin", Change.RAISE, gone[0].name),
+        rejoin=Edit("etcd_rejoin", EditKind.RAISE, gone[0].name),
     )

@@ -9,7 +9,7 @@ from etcd_component.inventory.stack_config import KEYS, parse_value
 from etcd_component.resources.engine import run
 
 
-def unread_settings(current: run.Run) -> dict[str, Any]:
+def unread_settings(current: run.EngineRun) -> dict[str, Any]:
     """The stack's `etcd:` settings, unless the program has loaded clusters from an inventory."""
     if any(cluster.terms is Terms.INVENTORY for cluster in current.clusters.values()):
         return {}

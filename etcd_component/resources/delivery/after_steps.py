@@ -23,13 +23,13 @@ from etcd_component.plan.delivery.types import Handovers
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
-from etcd_component.resources.delivery.courier import Place
+from etcd_component.resources.delivery.courier import ClientOnServer
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.held_access import HeldAccess
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import scopes, visit
 
 _OUTPUTS_SECONDS = 30
@@ -120,7 +120,7 @@ class Deliveries:
         hints = {each.permission.key for each in plan.clients}
         hints |= {each.keys for each in plan.handovers.unfinished}
 
-        def read_scopes() -> Reading:
+        def read_scopes() -> ScopesReading:
             with scopes.ScopeReader(updated, {}) as reader:
                 return reader.read(hints)
 
@@ -158,7 +158,9 @@ class Deliveries:
         """Give the servers that were not known in time the login that the outputs have."""
         deliveries = await servers
         served = {place for place, each in first.courier.reports.items() if each.has_answered}
-        places = {Place(name, e.address) for name, d in deliveries.items() for e in d.servers}
+        places = {
+            ClientOnServer(name, e.address) for name, d in deliveries.items() for e in d.servers
+        }
         # A visit must name all clients of its server.
         missing = {each.address for each in places - served}
         late = {

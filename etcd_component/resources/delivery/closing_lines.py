@@ -10,10 +10,10 @@ from etcd_component.model import Client
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery import shown
 from etcd_component.plan.delivery.types import Handover
-from etcd_component.resources.delivery.courier import Place
+from etcd_component.resources.delivery.courier import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
-from etcd_component.shared.patroni.scope import Reading
-from etcd_component.shared.protocol.delivery import Report
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import DeliveryReport
 
 _AGAIN = Remedy("Then run {up} again", up=UP)
 
@@ -41,7 +41,7 @@ def warnings(done: Procedure) -> Iterator[str]:
         causes = [str(each) for each in done.obstacles.get(handover.client, ())]
         said += causes
         yield _open_handover(done, handover, causes)
-    reading = done.site.read_scopes() if done.courier.written or done.finished else Reading()
+    reading = done.site.read_scopes() if done.courier.written or done.finished else ScopesReading()
     for client in done.goal.plan.clients:
         lines: list[str] = []
         for line, gist in _faults(done, client, reading):
@@ -64,9 +64,9 @@ def notes(done: Procedure) -> Iterator[str]:
         yield from (f"client {place.client} on {place.address}: {note}" for note in report.notes)
 
 
-def _addresses(client: Client, places: Collection[Place]) -> list[str]:
+def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:
     servers = client.delivery.servers if client.delivery else ()
-    return [each.address for each in servers if Place(client.name, each.address) in places]
+    return [each.address for each in servers if ClientOnServer(client.name, each.address) in places]
 
 
 def _retired(done: Procedure, handover: Handover) -> str:
@@ -104,7 +104,7 @@ def _behind(done: Procedure, client: Client) -> str:
     return f"{head}; each keeps the files that it has"
 
 
-def _faults(done: Procedure, client: Client, reading: Reading) -> Iterator[tuple[str, str]]:
+def _faults(done: Procedure, client: Client, reading: ScopesReading) -> Iterator[tuple[str, str]]:
     """Yield a line for each fault, with the part of it that another line may have quoted."""
     reports = done.courier.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
@@ -121,7 +121,7 @@ def _faults(done: Procedure, client: Client, reading: Reading) -> Iterator[tuple
         yield line, line
 
 
-def _without_proofs(report: Report) -> Report:
+def _without_proofs(report: DeliveryReport) -> DeliveryReport:
     """Count as done what only a handover has to prove: a login, and a reload that is not due."""
     programs = (
         replace(

@@ -12,18 +12,18 @@ from etcd_component.plan.delivery import shown
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
     LOOK,
     RELOAD,
     WRITE,
+    ClientProgram,
+    DeliveryReport,
+    DeliveryRequest,
     Mode,
-    Program,
-    Report,
-    Request,
 )
 
-Visit = Callable[[Login, Sequence[Request]], Sequence[Report]]
+Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
 
 _MOST_VISITS = 32
 
@@ -39,7 +39,7 @@ class Parcel:
     """What a handover needs to see in use there."""
 
 
-class Place(NamedTuple):
+class ClientOnServer(NamedTuple):
     """One client on one of its servers."""
 
     client: str
@@ -51,8 +51,8 @@ class _Stop(NamedTuple):
     server: Node
 
     @property
-    def place(self) -> Place:
-        return Place(self.parcel.client.name, self.server.address)
+    def place(self) -> ClientOnServer:
+        return ClientOnServer(self.parcel.client.name, self.server.address)
 
 
 class Courier:
@@ -61,7 +61,7 @@ class Courier:
     def __init__(
         self,
         visit: Visit,
-        read: Callable[[], Reading],
+        read: Callable[[], ScopesReading],
         accepted: Collection[str],
         everybody: Iterable[Parcel],
     ) -> None:
@@ -72,14 +72,14 @@ class Courier:
         for stop in _stops(everybody):
             for key in stop.server.machine_keys:
                 self._residents[key][stop.parcel.client.name] = stop.parcel
-        self.reports: dict[Place, Report] = {}
+        self.reports: dict[ClientOnServer, DeliveryReport] = {}
         """The latest of each."""
-        self.written: set[Place] = set()
-        self.reloaded: set[Place] = set()
-        self.spared: set[Place] = set()
+        self.written: set[ClientOnServer] = set()
+        self.reloaded: set[ClientOnServer] = set()
+        self.spared: set[ClientOnServer] = set()
         """The primaries that were not reloaded, because that failed on a replica."""
 
-    def reports_of(self, client: str) -> dict[str, Report]:
+    def reports_of(self, client: str) -> dict[str, DeliveryReport]:
         """Return the latest reports of a client, by address."""
         return {at.address: each for at, each in self.reports.items() if at.client == client}
 
@@ -107,7 +107,7 @@ class Courier:
         self.spared |= {at for at in leading if any(each.prefix in troubled for each in due[at])}
         self._round([stop for stop in stops if stop.place in leading - self.spared], RELOAD)
 
-    def _to_reload(self, stop: _Stop) -> list[Program]:
+    def _to_reload(self, stop: _Stop) -> list[ClientProgram]:
         parcel = stop.parcel
         needs_proof = parcel.client.kind == PATRONI and shown.Successor.LOGIN in parcel.proves
         return [
@@ -117,7 +117,7 @@ class Courier:
         ]
 
     def _failed_scopes(
-        self, stops: Iterable[_Stop], due: Mapping[Place, Sequence[Program]]
+        self, stops: Iterable[_Stop], due: Mapping[ClientOnServer, Sequence[ClientProgram]]
     ) -> set[str]:
         failed: set[str] = set()
         for stop in stops:
@@ -132,10 +132,13 @@ class Courier:
         for stop in stops:
             by_login[stop.server.login].append(stop)
 
-        def ask(login: Login) -> Sequence[Report]:
+        def ask(login: Login) -> Sequence[DeliveryReport]:
             requests = [_request(stop.parcel, mode) for stop in by_login[login]]
             if login in self._silent:
-                return [Report(r.client, self._silent[login], has_answered=False) for r in requests]
+                return [
+                    DeliveryReport(r.client, self._silent[login], has_answered=False)
+                    for r in requests
+                ]
             # The guest would take a client that it is not asked about for a former name of another.
             keys = by_login[login][0].server.machine_keys
             residents = {name: each for key in keys for name, each in self._residents[key].items()}
@@ -153,7 +156,7 @@ class Courier:
             for stop, report in zip(own, reports, strict=True):
                 self._note(stop, report)
 
-    def _note(self, stop: _Stop, report: Report) -> None:
+    def _note(self, stop: _Stop, report: DeliveryReport) -> None:
         self.reports[stop.place] = report
         if not report.has_answered:
             self._silent[stop.server.login] = report.error
@@ -172,7 +175,7 @@ def _stops(parcels: Iterable[Parcel]) -> list[_Stop]:
     ]
 
 
-def _request(parcel: Parcel, mode: Mode) -> Request:
+def _request(parcel: Parcel, mode: Mode) -> DeliveryRequest:
     assert parcel.client.delivery
     return request(
         parcel.bundle,
@@ -184,6 +187,6 @@ def _request(parcel: Parcel, mode: Mode) -> Request:
     )
 
 
-def _leads(program: Program, reading: Reading) -> bool:
+def _leads(program: ClientProgram, reading: ScopesReading) -> bool:
     scope = reading.scope(program.prefix)
     return program.role == "leader" or bool(scope and scope.leader and scope.leader == program.name)

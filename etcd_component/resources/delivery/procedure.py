@@ -11,19 +11,19 @@ from typing import Protocol
 
 from etcd_component.model import Client
 from etcd_component.plan.delivery import shown
-from etcd_component.plan.delivery.shown import Obstacle, Reason, Successor
+from etcd_component.plan.delivery.shown import HandoverObstacle, Reason, Successor
 from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.courier import Courier, Parcel, Visit
 from etcd_component.shared.access.hold import Hold, interim_users
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
 
 _OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
 """No delivery removes these obstacles, so a change of password does not begin with one."""
 
 
-class Access(Protocol):
+class HeldLogins(Protocol):
     """etcd's held logins. Passwords are by user, and each method may raise InspectionError."""
 
     def outdated(self, passwords: Mapping[str, str]) -> set[str]:
@@ -43,9 +43,9 @@ class Access(Protocol):
 class Site:
     """All that a delivery can see and change."""
 
-    access: Access
+    access: HeldLogins
     visit: Visit
-    read_scopes: Callable[[], Reading]
+    read_scopes: Callable[[], ScopesReading]
     announce: Callable[[str], None]
 
 
@@ -68,7 +68,7 @@ class Procedure:
         """Prepare it, without a connection."""
         self.goal, self.site = goal, site
         self.finished: list[Handover] = []
-        self.obstacles: dict[str, list[Obstacle]] = {}
+        self.obstacles: dict[str, list[HandoverObstacle]] = {}
         """Why a handover stays open, by its client."""
         self.errors: list[str] = []
         """What the members have failed to do."""
@@ -206,7 +206,7 @@ class Procedure:
                 is_outdated = self.site.access.outdated(self._declared([user]))
                 self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
 
-    def _obstacles_to(self, handover: Handover, reading: Reading) -> list[Obstacle]:
+    def _obstacles_to(self, handover: Handover, reading: ScopesReading) -> list[HandoverObstacle]:
         if not (needed := self._needed_by(handover)):
             return []
         clients = [self._clients[name] for name in handover.successors]
@@ -215,7 +215,9 @@ class Procedure:
             *shown.without_successor(handover, clients, reading, self.goal.accept_demotion),
         ]
 
-    def _obstacles(self, client: Client, reading: Reading, needed: Successor) -> list[Obstacle]:
+    def _obstacles(
+        self, client: Client, reading: ScopesReading, needed: Successor
+    ) -> list[HandoverObstacle]:
         reports, others = self.courier.reports_of(client.name), self.courier.reports.values()
         accepted = self.goal.accept_demotion
         return shown.obstacles(client, reports, reading, accepted, needed, others=others)

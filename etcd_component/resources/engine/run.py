@@ -26,7 +26,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import sdk_check
 from etcd_component.resources.guards import failed_steps
 from etcd_component.resources.messages import display
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.records.stack import StackRecord
@@ -34,7 +34,7 @@ from etcd_component.state.saved_plan import SavedPlan
 
 
 @dataclass(slots=True)
-class Run:
+class EngineRun:
     """The state before the run, and what the program has done so far."""
 
     previous: StackRecord = field(default_factory=StackRecord)
@@ -48,7 +48,7 @@ class Run:
     """Their models by name, to check those of different calls against each other."""
     plans: dict[str, ClusterPlan] = field(default_factory=dict, repr=False)
     """A review leaves their plans here, by name, for the components to register."""
-    scopes: dict[str, Future[Reading]] = field(default_factory=dict)
+    scopes: dict[str, Future[ScopesReading]] = field(default_factory=dict)
     """A review leaves here what it reads of Patroni at the start of an update, by cluster."""
     waits: dict[str, Callable[[Sequence[Departure]], Wait | None]] = field(
         default_factory=dict, repr=False
@@ -99,20 +99,20 @@ class Run:
         self.declared.add(name)
 
 
-_MOCKED: ContextVar[Run] = ContextVar("run")
+_MOCKED: ContextVar[EngineRun] = ContextVar("run")
 
 
 @contextmanager
 def one_run() -> Iterator[None]:
     """Under mocks, have all components share a run of an empty stack."""
-    token = _MOCKED.set(Run())
+    token = _MOCKED.set(EngineRun())
     try:
         yield
     finally:
         _MOCKED.reset(token)
 
 
-def current() -> Run:
+def current() -> EngineRun:
     """The run of the calling program; the first call reads the state. Raises RunError.
 
     Tests share Pulumi's mocks, so there each call gives a new run, except within `one_run`.
@@ -122,7 +122,7 @@ def current() -> Run:
         from etcd_component.resources.testing import mock_outputs
 
         mock_outputs.install()
-        return _MOCKED.get(None) or Run()
+        return _MOCKED.get(None) or EngineRun()
     return _current(partial(_read, inline=is_inline()))
 
 
@@ -138,15 +138,15 @@ def reading_state() -> Iterator[None]:
         _current(state.result)
 
 
-def _current(read: Callable[[], reading.Past]) -> Run:
+def _current(read: Callable[[], reading.Past]) -> EngineRun:
     # The connection to the engine lives exactly as long as the run.
-    own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
+    own: dict[str, EngineRun] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
         sdk_check.require_interfaces()
         project = Path(pulumi.get_root_directory() or ".")
         invoked = invocation(project, _full_stack_name() if is_inline() else "")
         with sdk.as_run_error():
-            own[__name__] = Run(
+            own[__name__] = EngineRun(
                 *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
             )
         sdk.omit_stack_traces()
@@ -156,7 +156,7 @@ def _current(read: Callable[[], reading.Past]) -> Run:
     return own[__name__]
 
 
-def _watch_failures(run: Run) -> None:
+def _watch_failures(run: EngineRun) -> None:
     # `destroy --run-program` skips recorded resources without any failure.
     recorded = run.previous.resources if run.invoked.line.is_update else ()
     failed_steps.watch(run.failed, {each.urn for each in recorded})
@@ -212,7 +212,7 @@ def read_state() -> None:
     current()
 
 
-def _interrupt_quietly(run: Run) -> None:
+def _interrupt_quietly(run: EngineRun) -> None:
     """Let SIGINT have its usual effect, without tracebacks and without leaving keys behind.
 
     The engine interrupts a program after a failed step, and the tracebacks would hide its error.

@@ -8,11 +8,11 @@ import pulumi
 from etcd_component.model import resource_types
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
 
-def only_after(run: Run, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
+def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
     """Delete none of its members, and no other cluster, if one of these steps was left out.
 
     `--target` and `--exclude` do that without an error; `failed_steps` covers all errors. The

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component.model import summary_mark
-from etcd_component.plan.patroni.types import Change, Wait
+from etcd_component.plan.patroni.types import DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
@@ -19,7 +19,7 @@ _PROGRESS_SECONDS = 30
 
 
 def wait_before(
-    plan: ClusterPlan, change: Change, earlier: Sequence[pulumi.Resource] = ()
+    plan: ClusterPlan, change: DepartureKind, earlier: Sequence[pulumi.Resource] = ()
 ) -> pulumi.ResourceOptions:
     """Return options that hold a resource back for any wait, which begins after `earlier`."""
     departures = [each for each in plan.departures if each.change is change]

@@ -16,7 +16,7 @@ from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.trust_change import outcomes
 from etcd_component.status.trust_change.members import Members
-from etcd_component.status.trust_change.watch import Watch
+from etcd_component.status.trust_change.watch import TrustChangeWatch
 
 
 class TrustGuard:
@@ -30,7 +30,7 @@ class TrustGuard:
         self._pending = change.at_restart if restarts else change.at_install[-1:]
         if pulumi.runtime.is_dry_run() or sdk.is_mocked() or not self._voters[1:]:
             self._pending = ()
-        self._watch: Watch | None = None
+        self._watch: TrustChangeWatch | None = None
         self._proven = run.current().proven.get(context.cluster.name, frozenset())
 
     def before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
@@ -55,7 +55,9 @@ class TrustGuard:
         plan = self._context.plan
         unchanged = self._pending[self._pending.index(name) :]
         changed = [each for each in self._voters if each not in unchanged]
-        self._watch = self._watch or Watch(members, restarts=self._restarts, proven=self._proven)
+        self._watch = self._watch or TrustChangeWatch(
+            members, restarts=self._restarts, proven=self._proven
+        )
         display.progress(f"Checking Patroni's connections before {name} changes")
         try:
             await asyncio.to_thread(self._watch.check, changed, unchanged)

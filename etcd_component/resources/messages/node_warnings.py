@@ -18,14 +18,14 @@ from etcd_component.model import Login, summary_mark
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import rerun_triggers, run
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.journal import Follower
 
 
-def show(current: Run, step: str, stdout: str) -> None:
+def show(current: EngineRun, step: str, stdout: str) -> None:
     """Show the warnings in the output of a step of this update, each once."""
     for line in stdout.split("\n"):
         if (text := transcript.warning(step, line)) and text not in current.warned:
@@ -54,7 +54,7 @@ def hooks() -> pulumi.ResourceOptions:
     return pulumi.ResourceOptions(hooks=binding)
 
 
-async def _ran(current: Run, step: pulumi.ResourceHookArgs) -> None:
+async def _ran(current: EngineRun, step: pulumi.ResourceHookArgs) -> None:
     # A program may have made the output secret. The agent prints no secrets.
     old, new = [
         await pulumi.Output.from_input((outputs or {}).get("stdout")).future()
@@ -92,7 +92,7 @@ def follow_deletions() -> None:
 
 
 @contextmanager
-def _following(current: Run) -> Iterator[None]:
+def _following(current: EngineRun) -> Iterator[None]:
     possible = () if current.failed else current.previous.deletions
     deleted = (each for each in possible if each.name not in current.commands)
     logins, context = {each.login for each in deleted}, copy_context()

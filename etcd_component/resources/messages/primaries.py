@@ -19,7 +19,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import renewals, scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import compared, protection, uncompared, unproven
@@ -92,7 +92,7 @@ def as_updated(
 
 
 @contextmanager
-def _comparing_afterwards(current: run.Run) -> Iterator[None]:
+def _comparing_afterwards(current: run.EngineRun) -> Iterator[None]:
     try:
         yield
     finally:
@@ -100,12 +100,12 @@ def _comparing_afterwards(current: run.Run) -> Iterator[None]:
             display.summary(text, is_warning=is_warning)
 
 
-def _compare(before: Reading, cluster: DesiredCluster) -> tuple[str, bool]:
+def _compare(before: ScopesReading, cluster: DesiredCluster) -> tuple[str, bool]:
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
             after, stopped = renewals.awaited(
                 partial(reader.read, [each.prefix for each in before.scopes]), before
             )
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
-        after, stopped = Reading(error=type(error).__name__), set()
+        after, stopped = ScopesReading(error=type(error).__name__), set()
     return compared(cluster.name, before, after, stopped)

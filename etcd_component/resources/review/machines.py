@@ -14,7 +14,7 @@ from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.components.inputs import Inputs
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
 
@@ -39,7 +39,7 @@ async def identified(
     return machines.with_nodes(configuration, nodes)
 
 
-def asked(plan: StackPlan, run: Run) -> StackPlan:
+def asked(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Add the answers of new, moved and replaced machines. An update waits while they boot."""
     wanted, configuration = machines.to_ask(plan), plan.configuration
     if not wanted or configuration.unknown or (plan.run.is_preview and not configuration.drift):
@@ -53,7 +53,7 @@ def asked(plan: StackPlan, run: Run) -> StackPlan:
     return replace(plan, observed=replace(plan.observed, machines=answers))
 
 
-def recognised(plan: StackPlan, run: Run) -> StackPlan:
+def recognised(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Add the host keys of first uses, and the former address of a monitor that has moved."""
     configuration, answers = plan.configuration, plan.observed.machines.items()
     if nodes := {each.name: replace(each.node, login=answer.login) for each, answer in answers}:
@@ -61,7 +61,7 @@ def recognised(plan: StackPlan, run: Run) -> StackPlan:
     return replan(plan, _with_moved_monitor(configuration, run))
 
 
-async def with_refused_logins(plan: StackPlan, run: Run) -> StackPlan:
+async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Try the logins of the steps that will run. Call it once all steps are registered."""
     names = [
         name
@@ -79,7 +79,7 @@ async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
     return False
 
 
-def _with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
+def _with_moved_monitor(configuration: Configuration, run: EngineRun) -> Configuration:
     """Add the monitor's former address, if the same machine has only got a new one."""
     monitor, is_offline = (
         configuration.monitor,

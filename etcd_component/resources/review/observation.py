@@ -15,7 +15,7 @@ from etcd_component.observe.unreachable import with_absent_marked, with_kept_pre
 from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import dependent_units
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 
 _Warn = Callable[[str], None]
 
@@ -71,7 +71,7 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 
-def restores(stack: StackPlan, run: Run, warn: _Warn) -> StackPlan:
+def restores(stack: StackPlan, run: EngineRun, warn: _Warn) -> StackPlan:
     """Complete each pending restore with its progress and its backup. Raises InvalidInventory."""
     if not (_may_connect(stack) and any(plan.restore for plan in stack.clusters)):
         return stack

@@ -16,7 +16,7 @@ from etcd_component.observe import edit, known_members, scopes
 from etcd_component.observe.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import removals
@@ -70,9 +70,9 @@ class UpdateReview:
         self._refuse()
         if self._has_machines:
             self._plan = self._ask_machines(self._plan)
-        self._check(Stage.OBSERVED, self._plan)
+        self._check(CheckStage.OBSERVED, self._plan)
         if self._plan.run.is_preview:
-            self._check(Stage.PREDICTION, self._plan)
+            self._check(CheckStage.PREDICTION, self._plan)
             self._start_drift()
         elif self._may_connect:
             self._start_reading_scopes()
@@ -103,15 +103,15 @@ class UpdateReview:
         self._report.monitor_summary(self._plan, clusters)
 
     def _refuse(self) -> None:
-        for stage in (Stage.REPLACEMENT, Stage.PRECONDITION, Stage.EDIT):
+        for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):
             self._check(stage, self._plan)
 
     def _ask_machines(self, plan: StackPlan) -> StackPlan:
-        plan = self._check(Stage.MACHINES, machines.asked(plan, self._run))
+        plan = self._check(CheckStage.MACHINES, machines.asked(plan, self._run))
         plan = machines.recognised(plan, self._run)
-        plan = self._check(Stage.ABSENT, observation.absent_machines(plan))
-        plan = self._check(Stage.UNDO_DESTROY, observation.leaving_members(plan))
-        plan = self._check(Stage.CONNECTIONS, observation.connections(plan))
+        plan = self._check(CheckStage.ABSENT, observation.absent_machines(plan))
+        plan = self._check(CheckStage.UNDO_DESTROY, observation.leaving_members(plan))
+        plan = self._check(CheckStage.CONNECTIONS, observation.connections(plan))
         plan = observation.adoptions(plan, self._report.warn)
         plan = observation.restores(plan, self._run, self._report.warn_minor)
         return observation.other_etcd(plan)
@@ -140,7 +140,7 @@ class UpdateReview:
             self._report.summary(plan, self._drift)
             self._report.client_notices(plan)
         self._report.warn_minor(*plan.configuration.warnings)
-        self._check(Stage.ADVICE, plan)
+        self._check(CheckStage.ADVICE, plan)
 
     async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
         self._report.drift(self._plan, await asyncio.to_thread(observer.reports), observer.problem)
@@ -151,7 +151,7 @@ class UpdateReview:
     async def _check_undeclared(self, _: object) -> Any:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
             self._run.reviewed |= names
-            plan = checked(self._dropping(names), Stage.UNDECLARED)
+            plan = checked(self._dropping(names), CheckStage.UNDECLARED)
             self._report.warn(*plan.warnings, *plan.refusals)
             if not plan.refusals:
                 self._report.warn_minor(*removals.leaving(plan.previous))
@@ -169,11 +169,13 @@ class UpdateReview:
 
     @contextmanager
     def _refusing_demotions(self, names: Set[str]) -> Iterator[None]:
-        self._report.problems(self._check_dropped(names), Stage.DROPPED)
+        self._report.problems(self._check_dropped(names), CheckStage.DROPPED)
         yield
 
     def _check_dropped(self, names: Set[str]) -> StackPlan:
-        return checked(edit.observed(self._dropping(names - self._run.declared)), Stage.DROPPED)
+        return checked(
+            edit.observed(self._dropping(names - self._run.declared)), CheckStage.DROPPED
+        )
 
     def _dropping(self, names: Set[str]) -> StackPlan:
         return plan_stack(self._plan.previous.only(names), Configuration((), ()), self._plan.now)
@@ -182,12 +184,12 @@ class UpdateReview:
         plan = self._in_context(self._plan)
         if self._may_connect:
             plan = await asyncio.to_thread(observation.deletions, plan)
-        self._check(Stage.DELETIONS, plan)
+        self._check(CheckStage.DELETIONS, plan)
 
     async def _check_logins(self, _: object) -> Any:
-        self._check(Stage.LOGINS, await machines.with_refused_logins(self._plan, self._run))
+        self._check(CheckStage.LOGINS, await machines.with_refused_logins(self._plan, self._run))
 
-    def _check(self, stage: Stage, plan: StackPlan) -> StackPlan:
+    def _check(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
         """Run a stage and show its warnings. Raises InvalidInventory or RunError if it refuses."""
         plan = checked(self._in_context(plan), stage)
         self._report.problems(plan, stage)

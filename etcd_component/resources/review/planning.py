@@ -14,12 +14,12 @@ from etcd_component.plan.build import plan_stack
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
-from etcd_component.resources.engine.run import Run, stack_name
+from etcd_component.resources.engine.run import EngineRun, stack_name
 from etcd_component.resources.messages import display
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def first_plan(configuration: Configuration, run: Run) -> StackPlan:
+def first_plan(configuration: Configuration, run: EngineRun) -> StackPlan:
     """Plan the clusters with their recorded version and adoption, and tell the run of them."""
     clusters = tuple(
         _completed(run.previous.cluster(each.name), each) for each in configuration.clusters
@@ -29,7 +29,7 @@ def first_plan(configuration: Configuration, run: Run) -> StackPlan:
     return plan_stack(run.previous, replace(configuration, clusters=clusters), time.time())
 
 
-def context(run: Run, *, whole_stack: bool) -> RunContext:
+def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
     """Describe the run as it is now. The program goes on while a review waits for machines."""
     line = run.invoked.line
     recorded = {instance.cluster for instance in run.previous.instances.values()}

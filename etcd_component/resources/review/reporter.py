@@ -11,7 +11,7 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.client_servers import Seen
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.access.client_commands import ClientCommands
-from etcd_component.plan.checks import Stage
+from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.engine.replace_option import RefusedReplacement
@@ -28,7 +28,7 @@ from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import sdk
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Report
@@ -42,7 +42,7 @@ _ROLLING = frozenset(
 class Reporter:
     """A reporter passes the messages of one review to Pulumi, after `words` has rewritten them."""
 
-    run: Run
+    run: EngineRun
     words: Callable[[str], str] = str
 
     def warn(self, *messages: str | Problem) -> None:
@@ -61,7 +61,7 @@ class Reporter:
         for each in filter(None, messages):
             display.info(self.words(each))
 
-    def problems(self, plan: StackPlan, stage: Stage) -> None:
+    def problems(self, plan: StackPlan, stage: CheckStage) -> None:
         """Show the result of a stage. Raises InvalidInventory or RunError if it has refused."""
         if not plan.refusals:
             restored = {each.place for each in plan.clusters if each.restore}
@@ -73,17 +73,17 @@ class Reporter:
             return
         lines = self.words(join("\n", map(str, plan.refusals)))
         match stage:
-            case Stage.REPLACEMENT:
+            case CheckStage.REPLACEMENT:
                 raise RefusedReplacement.of(plan)
-            case Stage.UNDO_DESTROY | Stage.DROPPED:
+            case CheckStage.UNDO_DESTROY | CheckStage.DROPPED:
                 raise display.run_error(lines)
-            case Stage.CONNECTIONS:
+            case CheckStage.CONNECTIONS:
                 raise display.run_error(lines + "\nNo changes were made")
-            case Stage.DELETIONS | Stage.LOGINS:
+            case CheckStage.DELETIONS | CheckStage.LOGINS:
                 self.warn(*plan.warnings)
                 sdk.show_errors_once()
                 raise display.run_error(lines)
-            case Stage.PRECONDITION | Stage.EDIT:
+            case CheckStage.PRECONDITION | CheckStage.EDIT:
                 # A value without effect may be the cause.
                 self.warn_minor(*plan.configuration.warnings)
         raise InvalidInventory(each.as_error() for each in plan.refusals)

@@ -12,7 +12,7 @@ from etcd_component.resources.engine import ordering
 from etcd_component.resources.steps.pki import Identity, Pki, Revoked
 
 
-class Client(pulumi.ComponentResource):
+class ClientCertificates(pulumi.ComponentResource):
     """This component holds the certificates of a declared client.
 
     etcd revokes by serial number, and a renewed certificate gets another one while the former is

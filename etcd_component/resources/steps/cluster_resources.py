@@ -11,7 +11,7 @@ from pulumi_command import remote
 from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.plan.patroni.types import Change
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
@@ -21,7 +21,7 @@ from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
 from etcd_component.resources.messages import primaries, reachability, update_summary
 from etcd_component.resources.steps import access, adoption, fenced_machines, leader_zone, restore
-from etcd_component.resources.steps.client_certificates import Client
+from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import (
@@ -112,15 +112,15 @@ class ClusterResources:
     def _leave_after_destroy(self) -> list[pulumi.Resource]:
         if not self.plan.unfinished_destroy:
             return []
-        opts = self._child.merge(wait_before(self.plan, Change.REMOVAL, self._done))
+        opts = self._child.merge(wait_before(self.plan, DepartureKind.REMOVAL, self._done))
         return unfinished_destroy.leave(self._context, self._done, opts)
 
     def _settle(self) -> Any:
         placed = leader_zone.with_leader_placed(self._context, self._lasting(self.steps))
         opts = pulumi.ResourceOptions(depends_on=placed)
-        opts = opts.merge(wait_before(self.plan, Change.LOSS, self.steps))
+        opts = opts.merge(wait_before(self.plan, DepartureKind.LOSS, self.steps))
         if not self.plan.unfinished_destroy:
-            opts = opts.merge(wait_before(self.plan, Change.REMOVAL, self.steps))
+            opts = opts.merge(wait_before(self.plan, DepartureKind.REMOVAL, self.steps))
         return opts.depends_on
 
     def _deliver(self, declared: Mapping[str, pulumi.Output[str]]) -> None:
@@ -133,21 +133,21 @@ class ClusterResources:
         self.passwords = {user: deliveries.accepted(user, each) for user, each in declared.items()}
         primaries.report(self.plan, self.steps, deliveries.done, *credentials)
 
-    def _recall_clients(self) -> dict[str, Client]:
+    def _recall_clients(self) -> dict[str, ClientCertificates]:
         """Return the declared clients by name, with the certificates issued to them so far."""
         certificates = self.plan.pki.certificates.clients
         return {
-            client.name: Client(client, certificates[client.name], self._child)
+            client.name: ClientCertificates(client, certificates[client.name], self._child)
             for client in self.model.settings.clients
         }
 
-    def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
+    def _create_credentials(self, clients: Mapping[str, ClientCertificates]) -> ClusterContext:
         """Register the CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model, self.plan.pki, self.plan.delivery, revoked, self._protected)
         name = resource_names.record(self.model.name, "owner")
         # This wait precedes all steps, because a new certificate already lacks the former address.
-        first = self._protected.merge(wait_before(self.plan, Change.NEW_ENDPOINT))
+        first = self._protected.merge(wait_before(self.plan, DepartureKind.NEW_ENDPOINT))
         reading, now = clock.read(self.plan, first)
         # Only some updates use the clock, or the owner in root's password, but all wait for them:
         # with `--target`, the engine fails if a recorded dependency is registered too late.
@@ -255,7 +255,7 @@ class ClusterResources:
         joined = self._lasting(self._done)
         rollouts: dict[str, remote.Command] = {}
         trust = TrustGuard(self._context, restarts=True)
-        known = wait_before(self.plan, Change.RESTART, joined)
+        known = wait_before(self.plan, DepartureKind.RESTART, joined)
         for name, instance in self._instances.items():
             earlier = () if self.plan.bootstrap.is_first_attempt else rollouts.values()
             order = ordering.after(
@@ -303,7 +303,7 @@ class ClusterResources:
                 self._done.append(files.pigsty_paths(instance.steps, opts))
 
     def _issue_client_certificates(
-        self, clients: Mapping[str, Client], certified: Sequence[pulumi.Resource]
+        self, clients: Mapping[str, ClientCertificates], certified: Sequence[pulumi.Resource]
     ) -> list[pulumi.Resource]:
         """Issue certificates to clients; returns what is done when all certificates are in place.
 

@@ -27,7 +27,7 @@ from etcd_component.resources.steps import restore_readings
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Instance
 from etcd_component.shared.access.hold import interim_user
-from etcd_component.shared.restore.login import Login
+from etcd_component.shared.restore.login import EtcdLogin
 from etcd_component.shared.restore.sources import OWN
 
 
@@ -133,7 +133,7 @@ def _prepare(
     return _run(first, "restore-prepare", wanted, after, *source, stdin=stdin)
 
 
-def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[Login]:
+def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[EtcdLogin]:
     """Return the declared logins, and those that servers may still use during a handover.
 
     The switch corrects the held ones by the members' current data, if any is left.
@@ -149,7 +149,7 @@ def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[Login]:
             logins[interim_user(user)] = replace(logins[user], name=interim_user(user))
         heirs = [each for each in declared if each.name in {user, *handover.successors}]
         roles = {role: granted for each in heirs for role, granted in each.roles.items()}
-        logins[user] = Login(user, {"password": handover.passwords[0]}, roles)
+        logins[user] = EtcdLogin(user, {"password": handover.passwords[0]}, roles)
     return [*logins.values()]
 
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Permission:
+class RangePermission:
     """Access to a range of keys without its end; to a single key if the end is empty."""
 
     access: str
@@ -24,7 +24,7 @@ class Permission:
     end: str = ""
 
     @classmethod
-    def of(cls, access: str, key: bytes, end: bytes = b"") -> Permission:
+    def of(cls, access: str, key: bytes, end: bytes = b"") -> RangePermission:
         """A permission on a range as etcd's API has it."""
         return cls(access, *(each.decode(errors="surrogateescape") for each in (key, end)))
 
@@ -57,7 +57,7 @@ class Permission:
         return {"permType": self.access.upper(), **self.span_as_json()}
 
 
-def desired(grants: Iterable[Permission]) -> list[Permission]:
+def desired(grants: Iterable[RangePermission]) -> list[RangePermission]:
     """The permissions that a command line grants.
 
     etcd stores one permission for each range, so several for the same range are merged.
@@ -66,10 +66,10 @@ def desired(grants: Iterable[Permission]) -> list[Permission]:
     for grant in grants:
         is_same = accesses.get(grant.span, grant.access) == grant.access
         accesses[grant.span] = grant.access if is_same else "readwrite"
-    return [Permission.of(access, *span) for span, access in accesses.items()]
+    return [RangePermission.of(access, *span) for span, access in accesses.items()]
 
 
-def covers(rights: Iterable[Permission], access: str, first: bytes, end: bytes) -> bool:
+def covers(rights: Iterable[RangePermission], access: str, first: bytes, end: bytes) -> bool:
     """Tell whether the permissions leave no gap in a range. etcd joins those that touch."""
     for key, key_end in sorted(each.span for each in rights if access in each.access):
         if key <= first:
@@ -77,14 +77,14 @@ def covers(rights: Iterable[Permission], access: str, first: bytes, end: bytes) 
     return first >= end
 
 
-def parse_permissions(answer: Mapping[str, Any]) -> list[Permission]:
+def parse_permissions(answer: Mapping[str, Any]) -> list[RangePermission]:
     """Parse the permissions in etcd's description of a role. Raises UnexpectedAnswer.
 
     etcd omits the type of a READ permission.
     """
     try:
         return [
-            Permission.of(
+            RangePermission.of(
                 str(record.get("permType") or "READ").lower(),
                 _decoded(record.get("key")),
                 _decoded(record.get("range_end")),

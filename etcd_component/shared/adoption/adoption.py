@@ -10,7 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Action, Change, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, older
@@ -19,7 +19,7 @@ from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
 from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, running_with
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations import table
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
-NOTHING_RUNS = Finding("no etcd runs on this machine", adoption_ways.start())
+NOTHING_RUNS = MachineFinding("no etcd runs on this machine", adoption_ways.start())
 
 
 def endpoint(url: str) -> tuple[str, int]:
@@ -60,7 +60,7 @@ def is_in_the_way(found: Found, ports: Iterable[int], data_dir: str) -> bool:
     return not own.isdisjoint(ports) or found.data_dir == data_dir
 
 
-def choose(running: Sequence[Found], wanted: Wanted) -> Found | Finding:
+def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
     """The etcd of a machine that an instance stands for, or why there is none.
 
     It may be of another cluster, which `mismatches` reports.
@@ -75,22 +75,22 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | Finding:
         chosen = max(at_port or candidates, key=lambda found: bool(found.unit))
         return _taken_unit(running, chosen, wanted) or chosen
     names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
-    return Finding(
+    return MachineFinding(
         f"none of the etcds on this machine ({names}) has the peer port {port}",
         Remedy(
             "correct {adopt} and {peer_port}; `etcd-cluster inspect` prints both",
-            adopt=Edit("etcd_adopt", Change.SET),
-            peer_port=Edit("etcd_peer_port", Change.SET),
+            adopt=Edit("etcd_adopt", EditKind.SET),
+            peer_port=Edit("etcd_peer_port", EditKind.SET),
         ),
     )
 
 
-def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Finding | None:
+def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> MachineFinding | None:
     """The adoption would replace that unit, and so stop a member of another cluster."""
     unit = Paths(wanted.cluster).unit if wanted.cluster else chosen.unit
     if chosen.unit == unit or all(found.unit != unit for found in running):
         return None
-    return Finding(
+    return MachineFinding(
         f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
         by_hand(
             Action.OTHER,
@@ -104,41 +104,43 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
 # ---- obstacles
 
 
-def obstacles(found: Found) -> list[Finding]:
+def obstacles(found: Found) -> list[MachineFinding]:
     """Why a member cannot be adopted with any inventory, each with the way that works.
 
     The fix is `MOVE` itself where no change of the running cluster is known to be safe.
     """
     if found.container:
-        return [Finding(f"etcd runs in {found.container}", MOVE)]
+        return [MachineFinding(f"etcd runs in {found.container}", MOVE)]
     if not found.unit:
-        return [Finding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)]
+        return [
+            MachineFinding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)
+        ]
     if found.unreadable:
         problem = f"the settings of {found.unit} are unknown: {found.unreadable}"
-        return [Finding(problem, adoption_ways.plain_settings())]
+        return [MachineFinding(problem, adoption_ways.plain_settings())]
     # Without TLS or in an old release, the API is not asked or answers differently.
     basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
     return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
 
 
-def _release(found: Found) -> Iterator[Finding]:
+def _release(found: Found) -> Iterator[MachineFinding]:
     oldest = minors.SUPPORTED.get(minor_of(found.version), minors.OLDEST).adoptable_from
     if found.version and older(found.version, oldest):
-        yield Finding(f"etcd {found.version} is older than {oldest}", MOVE)
+        yield MachineFinding(f"etcd {found.version} is older than {oldest}", MOVE)
     elif older(minors.NEWEST.name, minor_of(found.version)) or "-" in found.version:
-        yield Finding(f"etcd {found.version} is not a supported release", MOVE)
+        yield MachineFinding(f"etcd {found.version} is not a supported release", MOVE)
 
 
-def _transport(found: Found) -> Iterator[Finding]:
+def _transport(found: Found) -> Iterator[MachineFinding]:
     for kind, port in (("client", found.client), ("peer", found.peer)):
         plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
             # Members that restart with TLS lose the quorum: the member list keeps its http URLs.
-            yield Finding(f"the {kind} port has no TLS", MOVE)
+            yield MachineFinding(f"the {kind} port has no TLS", MOVE)
         elif plain:
             # Patroni connects to the advertised URLs, whichever it was given.
             can_close = kind == "client" and all(map(_has_tls, port.urls))
-            yield Finding(
+            yield MachineFinding(
                 f"{plain[0]} serves without TLS, and would be closed",
                 adoption_ways.close_listener() if can_close else MOVE,
             )
@@ -146,7 +148,7 @@ def _transport(found: Found) -> Iterator[Finding]:
             # The gateway connects with the member's certificate, so that CA must accept it.
             peer = found.peer
             can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
-            yield Finding(
+            yield MachineFinding(
                 f"the {kind} port has no certificate or no trusted CA, so it admits {kind}s without"
                 " a certificate",
                 adoption_ways.trust_ca(peer.ca) if kind == "client" and can_trust else MOVE,
@@ -157,65 +159,67 @@ def _has_tls(url: str) -> bool:
     return url.startswith("https://")
 
 
-def _authorities(found: Found) -> Iterator[Finding]:
+def _authorities(found: Found) -> Iterator[MachineFinding]:
     client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
     if {*client_cas} != {*peer_cas}:
         # With both CAs in both files, any client could act as a member.
-        yield Finding(
+        yield MachineFinding(
             f"clients and peers have separate CAs ({found.client.ca}, {found.peer.ca}), but an"
             " adopted member has one certificate for both ports",
             MOVE,
         )
 
 
-def _layout(found: Found) -> Iterator[Finding]:
+def _layout(found: Found) -> Iterator[MachineFinding]:
     settings, usual = found.settings, f"{found.data_dir}/member/wal"
     if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
-        yield Finding(
+        yield MachineFinding(
             f"the WAL is in {settings['wal-dir']}, apart from the data",
             adoption_ways.move_wal(usual),
         )
     # The WAL has its own way: a member must not lose it while it runs.
     wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
     if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
-        yield Finding(
+        yield MachineFinding(
             f"its data directory {found.data_dir} also holds {', '.join(others[:5])},"
             " which only etcd could read afterwards, and a removal of the member would delete",
             adoption_ways.clear_data_directory(),
         )
     if found.is_on("force-new-cluster"):
-        yield Finding(
+        yield MachineFinding(
             "force-new-cluster is set, so its next start removes all other members",
             adoption_ways.delete_setting("force-new-cluster"),
         )
 
 
-def _further_urls(found: Found) -> Iterator[Finding]:
+def _further_urls(found: Found) -> Iterator[MachineFinding]:
     if http := found.settings.get("listen-client-http-urls"):
         # Its users cannot move first: the client port serves no HTTP while this is set.
-        yield Finding(f"{http} serves only HTTP, and would be closed", MOVE)
+        yield MachineFinding(f"{http} serves only HTTP, and would be closed", MOVE)
     if len(found.peer_urls) > 1:
-        yield Finding(f"it has several peer URLs ({', '.join(found.peer_urls)})", MOVE)
+        yield MachineFinding(f"it has several peer URLs ({', '.join(found.peer_urls)})", MOVE)
     for kind, port in (("client", found.client), ("peer", found.peer)):
         if len({endpoint(url)[1] for url in port.listens if _has_tls(url)}) > 1:
-            yield Finding(f"it has several {kind} ports ({', '.join(port.listens)})", MOVE)
+            yield MachineFinding(f"it has several {kind} ports ({', '.join(port.listens)})", MOVE)
 
 
-def _cluster(found: Found) -> Iterator[Finding]:
+def _cluster(found: Found) -> Iterator[MachineFinding]:
     # Root's password of ours may be lost, so the adoption resets it and makes room; see `_quota`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
     # No stack has root's login yet, as after the loss of a state.
     ruling = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if ruling.is_refused:
-        yield Finding(f"the member is unhealthy: {found.unhealthy}", ruling.named(ruling.remedy))
+        yield MachineFinding(
+            f"the member is unhealthy: {found.unhealthy}", ruling.named(ruling.remedy)
+        )
     elif found.unhealthy or not found.cluster_id:
-        yield Finding(
+        yield MachineFinding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
             adoption_ways.start_others(found.unit),
         )
     for member in found.members:
         if not member.started:
-            yield Finding(
+            yield MachineFinding(
                 f"the member at {member.peer_url} was added, but has never started",
                 adoption_ways.remove_member(member.id),
             )
@@ -224,21 +228,21 @@ def _cluster(found: Found) -> Iterator[Finding]:
     if not found.installed and minor not in {"", minor_of(found.version)}:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
         is_too_old = older(minor, minors.OLDEST.name)
-        yield Finding(
+        yield MachineFinding(
             f"it runs etcd {found.version} in a cluster of {minor}",
             MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
     if found.is_on("enable-v2") and minors.like(minor_of(found.version)).has_api_v2:
         # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
-        yield Finding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
+        yield MachineFinding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
     if found.access.enabled and found.is_on("client-cert-auth") and not found.has_cert_logins:
-        yield Finding(
+        yield MachineFinding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"
             " refused",
             adoption_ways.passwords(),
         )
     elif found.access.problem:
-        yield Finding(
+        yield MachineFinding(
             Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
             adoption_ways.gateway(),
         )
@@ -247,7 +251,7 @@ def _cluster(found: Found) -> Iterator[Finding]:
 # ---- mismatches
 
 
-def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
+def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
     """Where an inventory does not describe a member, each with the edit.
 
     Empty for a member whose cluster is unknown, which always has `obstacles`.
@@ -263,7 +267,7 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
                 cluster_hex=found.cluster_hex,
             ),
         )
-        return [Finding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
+        return [MachineFinding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
     return [
         *_identity(found, wanted),
         *_quota(found, wanted),
@@ -277,27 +281,29 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
     ]
 
 
-def _dependents(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _dependents(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """With another unit or user, the adoption is a stop and a start instead of one restart."""
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
     stopped = running_with(found.dependents, BINDS_TO)
     for dependent in found.dependents:
         if dependent in stopped and (is_renamed or found.user != SERVICE_USER):
             harm = f"the adoption would stop {', '.join(dependent.affected)}"
-            yield Finding(f"{dependent.cause}, so {harm}", dependent.fix)
+            yield MachineFinding(f"{dependent.cause}, so {harm}", dependent.fix)
         elif is_renamed and dependent.setting in {BINDS_TO, REQUISITE}:
-            yield Finding(f"{dependent.cause}, which never runs after the adoption", dependent.fix)
+            yield MachineFinding(
+                f"{dependent.cause}, which never runs after the adoption", dependent.fix
+            )
 
 
-def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if found.data_dir != wanted.data_dir:
-        yield Finding(
+        yield MachineFinding(
             f"its data is in {found.data_dir}",
             Remedy("set {edit}", edit=Edit("etcd_data", found.data_dir, wanted.name or "")),
         )
     is_upgraded = not found.installed and can_switch(found.version, wanted.version or "")
     if wanted.version not in {None, "", found.version} and not is_upgraded:
-        yield Finding(
+        yield MachineFinding(
             f"it runs etcd {found.version}, not {wanted.version}",
             Remedy(
                 'set {etcd_version:"{version}"}, and change it after the adoption',
@@ -307,7 +313,7 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
     if found.member and wanted.is_learner not in {None, found.member.is_learner}:
         is_learner = found.member.is_learner
-        yield Finding(
+        yield MachineFinding(
             f"it is a {'learner' if is_learner else 'voter'}",
             Remedy(
                 "set {edit} on its {host}", edit=Edit("etcd_learner", is_learner, wanted.name or "")
@@ -315,7 +321,7 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
     ours = found.installed
     if ours and wanted.name not in {None, ours.name}:
-        yield Finding(
+        yield MachineFinding(
             f"it is installed as {ours.name}",
             by_hand(
                 Action.OTHER,
@@ -337,9 +343,9 @@ def has_room(found: Found, limit: int) -> bool:
     return quota.fits(found.database_size, limit) and not keeps_alarm
 
 
-def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _quota(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.quota and not has_room(found, wanted.quota):
-        yield Finding(
+        yield MachineFinding(
             Text(
                 "its database has {size} MiB and {etcd_quota} is {quota} MiB, so the cluster would"
                 " refuse writes",
@@ -350,7 +356,7 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
 
 
-def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
     if own != wanted.peer_url:
         fix = by_hand(
@@ -364,16 +370,16 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
         if (address, peer_port) == endpoint(wanted.peer_url):
             fix = adoption_ways.respell_peer_url(found.member_id, url=wanted.peer_url)
-        yield Finding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
+        yield MachineFinding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
     if port != endpoint(wanted.client_url)[1]:
-        yield Finding(
+        yield MachineFinding(
             f"its client port is {port}",
             Remedy("set {edit}", edit=Edit("etcd_port", port, wanted.name or "")),
         )
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
-        yield Finding(
+        yield MachineFinding(
             f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
             adoption_ways.advertise(wanted.client_url),
         )
@@ -382,7 +388,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     listed = {endpoint(url) for url in wanted.peer_urls}
     for member in found.members:
         if member.id != found.member_id and endpoint(member.peer_url) not in listed:
-            yield Finding(
+            yield MachineFinding(
                 Text(
                     "the {inventory} does not list the member {label} at {peer_url}",
                     label=member.label,
@@ -395,14 +401,14 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
             )
 
 
-def _listeners(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.listens is None:
         return
     # Another port has been reported.
     ports = {endpoint(url)[1] for url in wanted.listens}
     urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
     if closing := closed(urls, wanted.listens):
-        yield Finding(
+        yield MachineFinding(
             f"it listens on {', '.join(closing)}, which would be closed",
             Remedy(
                 'set {etcd_listen_address:"0.0.0.0"}',
@@ -411,12 +417,12 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
     metrics = found.settings.get("listen-metrics-urls", "")
     if metrics and closed(metrics.split(","), wanted.listens):
-        yield Finding(
+        yield MachineFinding(
             f"it serves metrics on {metrics}, which would be closed",
             Remedy(
                 "add listen-metrics-urls to {options}, with the address 0.0.0.0 if it differs"
                 " between {hosts}",
-                options=Edit("etcd_options", Change.SET),
+                options=Edit("etcd_options", EditKind.SET),
             ),
         )
 
@@ -428,29 +434,29 @@ def closed(before: Iterable[str], after: Iterable[str]) -> list[str]:
     return [url for url in before if listener(url) not in kept and listener(url)[1] not in wide]
 
 
-def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     client = found.client
     if wanted.names is not None and (names := _missing(client.names, wanted.names)):
-        yield Finding(
+        yield MachineFinding(
             f"clients may use names that only its present certificate has ({', '.join(names)})",
             Remedy(
                 "add {names} to {cert_names}",
-                cert_names=Edit("etcd_cert_names", Change.SET),
+                cert_names=Edit("etcd_cert_names", EditKind.SET),
                 names=_quoted(names),
             ),
         )
     trusted = certificates_in(wanted.ca_pem or "")
     if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
-        yield Finding(
+        yield MachineFinding(
             Text("it trusts a CA that the {inventory} does not ({ca})", ca=client.ca),
             Remedy(
                 "set {ca_cert} to the whole text of that file, and keep `external` in"
                 " {etcd_ca_trusted} if that is set",
-                ca_cert=Edit("etcd_ca_cert", Change.SET),
+                ca_cert=Edit("etcd_ca_cert", EditKind.SET),
             ),
         )
     elif wanted.signer_pem not in (None, *(client.issuers or certificates_in(client.ca_pem))):
-        yield Finding(
+        yield MachineFinding(
             f"another CA than that of {client.cert} would sign, which clients may not trust",
             Remedy(
                 "let that CA sign ({ca_signing}, with its {etcd_ca_key} or without a key), and"
@@ -460,28 +466,28 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
         )
     revoked = client.revoked + found.peer.revoked
     if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
-        yield Finding(
+        yield MachineFinding(
             "certificates that it has revoked would be accepted again",
             Remedy(
                 "add {serials} to {revoked}",
-                revoked=Edit("etcd_revoked", Change.SET),
+                revoked=Edit("etcd_revoked", EditKind.SET),
                 serials=_quoted(serials),
             ),
         )
     address = endpoint(wanted.peer_url)[0]
     has_address = {address, f"*.{address.partition('.')[2]}"} & {*client.names}
     if wanted.keeps_certificate and not (client.is_for_clients and has_address):
-        yield Finding(
+        yield MachineFinding(
             f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
             Remedy(
                 "set {ca_key}, so that it gets a new one; without that key, {move}",
-                ca_key=Edit("etcd_ca_key", Change.SET),
+                ca_key=Edit("etcd_ca_key", EditKind.SET),
                 move=aside(MOVE),
             ),
         )
 
 
-def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """Members that are not yet adopted must admit the certificates of those that are."""
     if wanted.keeps_certificate and found.client.cert_pem == found.peer.cert_pem:
         return
@@ -498,7 +504,9 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
             if flag.endswith("hostname") and not wanted.keeps_certificate:
                 add = Text("add {name} to {etcd_cert_names}", name=_quoted(allowed.split(",")[:1]))
                 fix = Remedy("{add}, or {delete}", add=Manual(Action.OTHER, add), delete=aside(fix))
-            yield Finding(f"{flag} admits only {allowed}, so it would refuse adopted members", fix)
+            yield MachineFinding(
+                f"{flag} admits only {allowed}, so it would refuse adopted members", fix
+            )
 
 
 def _missing(present: Iterable[str], declared: Iterable[str]) -> list[str]:

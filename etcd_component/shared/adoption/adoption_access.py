@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Action, Change, Edit, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.shared.access.permissions import Permission
+    from etcd_component.shared.access.permissions import RangePermission
     from etcd_component.shared.adoption.found import Found, Wanted
 
 _LEAVE = Text("or delete it from the {inventory}, which leaves it as it is")
 
 
-def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """The part of `adoption.mismatches` about authentication, users and roles."""
     if wanted.removes_unmanaged:
-        yield Finding(
+        yield MachineFinding(
             Text("{etcd_unmanaged_access:remove} would delete users and roles that clients use"),
             by_hand(
                 Action.OTHER,
@@ -31,7 +31,7 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
             ),
         )
     if found.has_cert_logins and wanted.cert_logins is False:
-        yield Finding(
+        yield MachineFinding(
             "clients may log in by certificate, and would be refused",
             Remedy("set {edit}", edit=Edit("etcd_cert_logins", True)),
         )
@@ -41,9 +41,9 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.auth not in {None, access.enabled}:
         state = "on" if access.enabled else "off, so clients have no login yet"
         later = "" if access.enabled else " until the cluster is adopted"
-        yield Finding(
+        yield MachineFinding(
             f"authentication is {state}",
-            Remedy("delete {edit}{later}", edit=Edit("etcd_auth", Change.DELETE), later=later),
+            Remedy("delete {edit}{later}", edit=Edit("etcd_auth", EditKind.DELETE), later=later),
         )
     if wanted.users is not None:
         yield from _root(found)
@@ -51,24 +51,24 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
         yield from _rights(found, wanted)
 
 
-def _root(found: Found) -> Iterator[Finding]:
+def _root(found: Found) -> Iterator[MachineFinding]:
     access, fix = (
         found.access,
         Remedy(
             "set {root_password} to root's present password, as a secret",
-            root_password=Edit("etcd_root_password", Change.SET),
+            root_password=Edit("etcd_root_password", EditKind.SET),
         ),
     )
     if access.login == REFUSED:
         source = f"the password in {access.password_file}" if access.password_file else "the given"
         problem = f"etcd refuses {source}{'' if access.password_file else ' password'} for root"
         reset = Text("; if it is lost, delete {etcd_root_password}") if found.origin == OURS else ""
-        yield Finding(problem, fix + reset)
+        yield MachineFinding(problem, fix + reset)
     elif access.enabled and access.login == UNTRIED and found.origin != OURS:
-        yield Finding("authentication is on, and root's password is unknown", fix)
+        yield MachineFinding("authentication is on, and root's password is unknown", fix)
 
 
-def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
+def _users(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
     access = found.access
     recorded = found.installed.users if found.installed else ()
     for name in sorted(is_given.keys() & (access.users if access.is_listed else recorded)):
@@ -76,35 +76,37 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
             Action.OTHER, Text("set its present password as a secret, {leave}", leave=_LEAVE)
         )
         if not is_given[name]:
-            yield Finding(f"the user {name} exists, and would get a generated password", fix)
+            yield MachineFinding(f"the user {name} exists, and would get a generated password", fix)
         elif name in access.wrong_passwords:
-            yield Finding(f"the user {name} has another password than the declared one", fix)
+            yield MachineFinding(f"the user {name} has another password than the declared one", fix)
     for name in sorted(is_given):
         if name + CERT_SUFFIX in (*access.users, *recorded):
             fix = by_hand(
                 Action.OTHER, Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
             )
-            yield Finding(f"the client {name} logs in by certificate, and would lose that", fix)
+            yield MachineFinding(
+                f"the client {name} logs in by certificate, and would lose that", fix
+            )
 
 
-def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def _rights(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     for name, roles in sorted(wanted.user_roles.items()):
         if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
             problem = f"the user {name} would lose the role {', '.join(lost)}"
-            yield Finding(
+            yield MachineFinding(
                 problem, by_hand(Action.OTHER, Text("add that to its roles, {leave}", leave=_LEAVE))
             )
     for name, declared in sorted(wanted.roles.items()):
         for permission in found.access.roles.get(name, ()):
             if not _is_granted(permission, declared):
                 problem = f"the role {name} would lose the permission {permission}"
-                yield Finding(
+                yield MachineFinding(
                     problem,
                     by_hand(Action.OTHER, Text("add that to the role, {leave}", leave=_LEAVE)),
                 )
 
 
-def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> bool:
+def _is_granted(permission: RangePermission, declared: tuple[RangePermission, ...]) -> bool:
     return all(
         any(kind in each.access and _contains(each, permission) for each in declared)
         for kind in ("read", "write")
@@ -112,11 +114,11 @@ def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> boo
     )
 
 
-def _contains(outer: Permission, inner: Permission) -> bool:
+def _contains(outer: RangePermission, inner: RangePermission) -> bool:
     (first, end), (inner_first, inner_end) = _range(outer), _range(inner)
     return first <= inner_first and (end == NO_END or NO_END != inner_end <= end)
 
 
-def _range(permission: Permission) -> tuple[bytes, bytes]:
+def _range(permission: RangePermission) -> tuple[bytes, bytes]:
     key, end = permission.span
     return key or b"\0", end or key + b"\0"

@@ -9,7 +9,7 @@ RETURNING, FINISHED = "returning", "finished"
 
 
 @dataclass(frozen=True)
-class Adoption:
+class NodeAdoption:
     """What is adopted, how far that has come, and what is needed to undo it."""
 
     cluster_id: str
@@ -57,7 +57,7 @@ class Adoption:
         """Whether the former unit has the member, or may have it."""
         return self.is_foreign and self.stage not in {SWITCHED, FINISHED}
 
-    def at(self, stage: str) -> Adoption:
+    def at(self, stage: str) -> NodeAdoption:
         """The record with another stage."""
         has_finished = self.has_finished or stage == FINISHED
         stage = FINISHED if has_finished and stage == SWITCHED else stage

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit, Remedy
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,27 +17,27 @@ if TYPE_CHECKING:
 _LATER = "change that after the adoption"
 
 
-def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
+def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """The part of `adoption.mismatches` about backups, the exporter and Pigsty's files."""
     installed, services = found.installed, wanted.services
     if installed is None or services is None:
         return
     if installed.exporter_port not in {0, services.exporter_port}:
-        yield Finding(
+        yield MachineFinding(
             f"it serves node metrics on port {installed.exporter_port}, which would be closed",
             Remedy("set {edit}", edit=Edit("etcd_exporter_port", installed.exporter_port)),
         )
     if installed.pigsty_paths and not services.pigsty_paths:
-        yield Finding(
+        yield MachineFinding(
             "Pigsty's files in /etc/etcd would no longer be managed",
             Remedy("set {edit}", edit=Edit("etcd_pigsty_paths", True)),
         )
     if installed.defrag and not services.defragments:
-        yield Finding(
+        yield MachineFinding(
             Text("it is defragmented by rule, and the {inventory} has none"),
             Remedy(
                 "set {defrag} as `etcd-cluster inspect` prints it; {later}",
-                defrag=Edit("etcd_defrag", Change.SET),
+                defrag=Edit("etcd_defrag", EditKind.SET),
                 later=_LATER,
             ),
         )
@@ -45,41 +45,41 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
         yield from _backups(installed.backup, services)
 
 
-def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
+def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
     present = json.loads(settings)
     if not wanted.targets:
-        yield Finding(
+        yield MachineFinding(
             Text("it takes backups, and the {inventory} has none"),
             Remedy(
                 "set {backup} as `etcd-cluster inspect` prints it; {later}",
-                backup=Edit("etcd_backup", Change.SET),
+                backup=Edit("etcd_backup", EditKind.SET),
                 later=_LATER,
             ),
         )
         return
     if missing := sorted(present["targets"].keys() - {*wanted.targets}):
-        yield Finding(
+        yield MachineFinding(
             f"its backups would no longer go to {', '.join(missing)}",
             Remedy(
                 "add that to the targets of {backup}; {later}",
-                backup=Edit("etcd_backup", Change.SET),
+                backup=Edit("etcd_backup", EditKind.SET),
                 later=_LATER,
             ),
         )
     if present["recipients"] and not wanted.encrypts:
-        yield Finding(
+        yield MachineFinding(
             "its backups would no longer be encrypted",
             Remedy(
-                "set passphrase or recipients in {backup}", backup=Edit("etcd_backup", Change.SET)
+                "set passphrase or recipients in {backup}", backup=Edit("etcd_backup", EditKind.SET)
             ),
         )
     for name, target in sorted(present["targets"].items()):
         if not target.get("prune", True) and name in {*wanted.targets} - {*wanted.unpruned}:
-            yield Finding(
+            yield MachineFinding(
                 f"its backups in {name} would be pruned",
                 Remedy(
                     "set prune: false on that target of {backup}; {later}",
-                    backup=Edit("etcd_backup", Change.SET),
+                    backup=Edit("etcd_backup", EditKind.SET),
                     later=_LATER,
                 ),
             )
@@ -87,11 +87,11 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
         f"keep_{key}: {count}" for key, count in present["keep"].items() if wanted.keep[key] < count
     ]
     if fewer:
-        yield Finding(
+        yield MachineFinding(
             "backups that it keeps would be pruned",
             Remedy(
                 "set {fewer} in {backup}; {later}",
-                backup=Edit("etcd_backup", Change.SET),
+                backup=Edit("etcd_backup", EditKind.SET),
                 fewer=", ".join(fewer),
                 later=_LATER,
             ),

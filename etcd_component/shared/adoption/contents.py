@@ -24,7 +24,7 @@ class Query:
 
 
 @dataclass(frozen=True)
-class Store:
+class ClusterKeys:
     """The keys of a cluster, as one of its members returns them with the consent of a quorum."""
 
     pid: int
@@ -46,7 +46,7 @@ class Store:
 class Contents:
     """The answer of a machine."""
 
-    stores: tuple[Store, ...] = ()
+    stores: tuple[ClusterKeys, ...] = ()
     addresses: tuple[str, ...] = ()
     ports: tuple[int, ...] = ()
     """Those that a program listens on, that an etcd advertises, or that a cluster has claimed."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.etcd_api.members import NOSPACE, Member
 from etcd_component.etcd_api.versions import numbers
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.pki import certificates
 
@@ -31,7 +31,7 @@ def certificates_in(text: str) -> list[str]:
 
 
 @dataclass(frozen=True)
-class Request:
+class InspectionRequest:
     """The logins to try, which go to standard input as JSON."""
 
     root_password: str = field(default="", repr=False)
@@ -83,7 +83,7 @@ class Access:
     """Whether `users` and `roles` were read."""
     users: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each user."""
-    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
+    roles: dict[str, tuple[RangePermission, ...]] = field(default_factory=dict)
     wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The users whose given password etcd refused."""
     has_backup_login: bool = False
@@ -233,7 +233,7 @@ class Wanted:
     removes_unmanaged: bool = False
     user_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each declared user."""
-    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
+    roles: dict[str, tuple[RangePermission, ...]] = field(default_factory=dict)
     """The permissions of each declared role."""
     services: WantedServices | None = None
     cert_logins: bool | None = None

@@ -10,7 +10,7 @@ from etcd_component.shared.values.times import DAY, HOUR, MINUTE, SKEW
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from etcd_component.shared.backups.backup_names import Backup
+    from etcd_component.shared.backups.backup_names import StoredBackup
 
 VERIFIED_KEPT = 2
 """So many of the newest verified backups are never pruned."""
@@ -67,7 +67,7 @@ def patience(rank: int, tick: float) -> float:
     return rank * tick
 
 
-def outdated(backups: Iterable[Backup], keep: Keep) -> list[Backup]:
+def outdated(backups: Iterable[StoredBackup], keep: Keep) -> list[StoredBackup]:
     """The backups to prune, the oldest first.
 
     The newest one and the newest verified ones stay, whatever the rules say.
@@ -82,9 +82,9 @@ def outdated(backups: Iterable[Backup], keep: Keep) -> list[Backup]:
 
 
 def _newest_of_each(
-    newest_first: Iterable[Backup], periods: int, period_of: Callable[[int], int]
-) -> set[Backup]:
-    newest: dict[int, Backup] = {}
+    newest_first: Iterable[StoredBackup], periods: int, period_of: Callable[[int], int]
+) -> set[StoredBackup]:
+    newest: dict[int, StoredBackup] = {}
     for backup in newest_first:
         newest.setdefault(period_of(backup.name.taken), backup)
     return set(list(newest.values())[:periods])

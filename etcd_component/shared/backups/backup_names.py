@@ -66,7 +66,7 @@ class BackupName:
 
 
 @dataclass(frozen=True, order=True)
-class Backup:
+class StoredBackup:
     """A complete backup in a store."""
 
     name: BackupName
@@ -110,7 +110,7 @@ class Backup:
 class Listing:
     """What a store holds of the clusters with one name."""
 
-    backups: tuple[Backup, ...]
+    backups: tuple[StoredBackup, ...]
     """The oldest first."""
     incomplete: tuple[str, ...]
     """Files that belong to no complete backup."""
@@ -121,12 +121,12 @@ class Listing:
         return tuple(str(backup.name) for backup in self.backups if backup.is_ahead)
 
     @property
-    def newest(self) -> Backup | None:
+    def newest(self) -> StoredBackup | None:
         """The newest backup; none that a machine with a wrong clock has dated in the future."""
         return max((backup for backup in self.backups if not backup.is_ahead), default=None)
 
     @property
-    def newest_restorable(self) -> Backup | None:
+    def newest_restorable(self) -> StoredBackup | None:
         """The newest of them that was restored successfully."""
         candidates = (
             backup for backup in self.backups if backup.is_restorable and not backup.is_ahead
@@ -157,7 +157,7 @@ def listing(cluster: str, files: Mapping[str, int], stack: str = "") -> Listing:
         stored = next((end for end in (ENCRYPTED, SNAPSHOT) if end in ends), "")
         if stored and MANIFEST in ends:
             notes = (VERIFIED in ends, TESTED in ends)
-            backups.append(Backup(name, stored == ENCRYPTED, *notes, ends[stored]))
+            backups.append(StoredBackup(name, stored == ENCRYPTED, *notes, ends[stored]))
         else:
             incomplete += [f"{name}{end}" for end in sorted(ends)]
     return Listing(tuple(backups), tuple(incomplete))

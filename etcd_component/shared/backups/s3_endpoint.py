@@ -14,7 +14,7 @@ _URL = re.compile(
 )
 
 
-class Endpoint(NamedTuple):
+class AwsEndpoint(NamedTuple):
     """A public endpoint, or one of PrivateLink. Parts that the URL lacks are empty."""
 
     bucket: str
@@ -28,7 +28,7 @@ class Endpoint(NamedTuple):
     domain: str
 
 
-def parse(url: str) -> Endpoint | None:
+def parse(url: str) -> AwsEndpoint | None:
     """None for any other server, including one that runs on a machine of AWS."""
     match = _URL.fullmatch(url.lower())
-    return Endpoint(**match.groupdict("")) if match else None
+    return AwsEndpoint(**match.groupdict("")) if match else None

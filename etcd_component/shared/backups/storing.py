@@ -13,8 +13,8 @@ from etcd_component.shared.backups.backup_names import (
     MANIFEST,
     TESTED,
     VERIFIED,
-    Backup,
     Listing,
+    StoredBackup,
     listing,
     split,
 )
@@ -50,7 +50,7 @@ class Target:
         doing(f"looking at {self}")
         return listing(self.cluster, self.store.files(), self.stack)
 
-    def add(self, backup: Backup, stored: Path, manifest: Manifest, work: Path) -> Path:
+    def add(self, backup: StoredBackup, stored: Path, manifest: Manifest, work: Path) -> Path:
         """Store a backup; the copy that was read back. Raises StoreError.
 
         The manifest comes last: only what was read back unchanged is a backup.
@@ -71,7 +71,7 @@ class Target:
         self._put_text(backup.manifest, manifest.text, work)
         return copy
 
-    def manifest_of(self, backup: Backup, work: Path) -> Manifest:
+    def manifest_of(self, backup: StoredBackup, work: Path) -> Manifest:
         """What the backup must be like. Raises StoreError."""
         try:
             return Manifest.parse(files.read_text(self._get(backup.manifest, work / "manifest")))
@@ -80,7 +80,7 @@ class Target:
                 f"the manifest of {backup.name} in {self} cannot be read: {error}"
             ) from None
 
-    def verified_keys(self, backup: Backup, work: Path) -> int | None:
+    def verified_keys(self, backup: StoredBackup, work: Path) -> int | None:
         """How many keys it had when it was restored; None without a readable verification."""
         if not backup.is_restorable:
             return None
@@ -90,7 +90,7 @@ class Target:
         except (StoreError, ValueError, KeyError, TypeError):
             return None
 
-    def fetch(self, backup: Backup, manifest: Manifest, work: Path) -> Path:
+    def fetch(self, backup: StoredBackup, manifest: Manifest, work: Path) -> Path:
         """The snapshot as it was stored, perhaps encrypted. Raises StoreError."""
         doing(f"fetching {backup.name} from {self}")
         try:
@@ -102,7 +102,7 @@ class Target:
         return stored
 
     def add_verification(
-        self, backup: Backup, text: str, work: Path, *, is_decrypted: bool = True
+        self, backup: StoredBackup, text: str, work: Path, *, is_decrypted: bool = True
     ) -> None:
         """Note that a backup was restored successfully. Raises StoreError.
 

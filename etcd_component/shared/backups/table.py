@@ -9,7 +9,7 @@ from etcd_component.shared.values.times import described_age, is_ahead, utc
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.shared.backups.backup_names import Backup, Listing
+    from etcd_component.shared.backups.backup_names import Listing, StoredBackup
 
 _COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": "<"}
 """Each with its alignment."""
@@ -34,7 +34,7 @@ def table(held: Listing, now: float) -> Iterator[str]:
         yield "  node's was ahead. `etcd-cluster status` compares them, and says what to do."
 
 
-def _cells(backup: Backup, now: float) -> tuple[str, ...]:
+def _cells(backup: StoredBackup, now: float) -> tuple[str, ...]:
     name = backup.name
     return (
         str(name),

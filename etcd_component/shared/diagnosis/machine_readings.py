@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 STOPPED, EXITED, SIGNALLED, OUT_OF_MEMORY = "stopped", "exited", "signalled", "out-of-memory"
-"""The kinds of `Ending`."""
+"""The kinds of `EtcdEnding`."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Flushes:
 
 
 @dataclass(frozen=True)
-class Process:
+class EtcdProcess:
     """etcd's unit and its process. A limit of 0 means none, or unknown."""
 
     name: str = ""
@@ -62,7 +62,7 @@ class Process:
 
 
 @dataclass(frozen=True)
-class Ending:
+class EtcdEnding:
     """How etcd last ended in this boot; empty also if it runs since a requested start."""
 
     kind: str = ""

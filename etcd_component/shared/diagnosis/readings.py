@@ -8,9 +8,9 @@ from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.machine_readings import (
     Clock,
     DataDisk,
-    Ending,
+    EtcdEnding,
+    EtcdProcess,
     Flushes,
-    Process,
     TrialWrite,
 )
 from etcd_component.shared.space.disk import Disk
@@ -39,6 +39,6 @@ class Readings:
     data_disk: DataDisk = field(default_factory=DataDisk)
     trial_write: TrialWrite = field(default_factory=TrialWrite)
     flushes: Flushes = field(default_factory=Flushes)
-    process: Process = field(default_factory=Process)
-    ending: Ending = field(default_factory=Ending)
+    process: EtcdProcess = field(default_factory=EtcdProcess)
+    ending: EtcdEnding = field(default_factory=EtcdEnding)
     clock: Clock = field(default_factory=Clock)

@@ -7,7 +7,7 @@ from enum import Enum
 from etcd_component.shared.io.output import Refusal
 
 
-class Scope(Enum):
+class CauseScope(Enum):
     """Which of the causes that a node sees can have led to a failure."""
 
     ANY = "any"
@@ -23,7 +23,7 @@ class Symptom(Refusal):
     """The frame runs the probes for it. If they show a cause, its remedy replaces `advice`."""
 
     def __init__(
-        self, problem: str, advice: str = "", details: str = "", scope: Scope = Scope.ANY
+        self, problem: str, advice: str = "", details: str = "", scope: CauseScope = CauseScope.ANY
     ) -> None:
         """`problem` and `advice` are sentences without their last full stop."""
         super().__init__(problem + ". " + advice if advice else problem, details)

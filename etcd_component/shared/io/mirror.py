@@ -26,7 +26,7 @@ class DownloadFailed(Exception):
     """The download failed. The text is the reason, without credentials."""
 
 
-class Passing(DownloadFailed):
+class PassingDownloadFailure(DownloadFailed):
     """The download failed, but another attempt may succeed."""
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -67,9 +67,9 @@ class Dependent:
         )
 
     @property
-    def finding(self) -> Finding:
+    def finding(self) -> MachineFinding:
         """For a refusal."""
-        return Finding(self.problem, self.fix)
+        return MachineFinding(self.problem, self.fix)
 
     def __str__(self) -> str:
         return self.problem + ". Fix: " + self.fix

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Finding:
+class MachineFinding:
     """A problem and its fix, both without a full stop."""
 
     problem: str
@@ -28,14 +28,14 @@ class Remark:
     text: str
 
 
-def in_sentences(finding: Finding | None) -> str:
+def in_sentences(finding: MachineFinding | None) -> str:
     """The problem and the fix as two sentences, without the last full stop; empty for None."""
     if finding is None:
         return ""
     return finding.problem + ". " + capitalised(finding.fix) if finding.fix else finding.problem
 
 
-def listed(findings: Iterable[Finding]) -> str:
+def listed(findings: Iterable[MachineFinding]) -> str:
     """The findings as text, each on its own line after a line break."""
     lines = (Text("\n  - {problem}. Fix: {fix}.", problem=f.problem, fix=f.fix) for f in findings)
     return join("", lines)

@@ -18,7 +18,7 @@ ONLY_COPY = (
 
 
 @dataclass(frozen=True)
-class History:
+class DataHistory:
     """How far a member's data goes. Values are None where it did not tell."""
 
     committed: int | None = None
@@ -42,7 +42,7 @@ def overwritten(
     return min(later, default=0)
 
 
-def evidence(own: History, theirs: History) -> str:
+def evidence(own: DataHistory, theirs: DataHistory) -> str:
     """What shows that the quorum has lost writes; empty for a member that is only behind.
 
     `theirs` was read after `own`, from a member that had just confirmed a read with its quorum.

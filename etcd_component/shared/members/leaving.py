@@ -35,7 +35,7 @@ class LeaveObservation:
     unit: str
 
 
-class Departure(Enum):
+class WayOfLeaving(Enum):
     """How an instance leaves."""
 
     THROUGH_VOTERS = auto()
@@ -44,10 +44,10 @@ class Departure(Enum):
     """No cluster lists it, so it only stops."""
 
 
-def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
+def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
     """How the instance leaves, or why it cannot."""
     if seen.voters:
-        return Departure.THROUGH_VOTERS
+        return WayOfLeaving.THROUGH_VOTERS
     if seen.learners_only:
         return Refuse(f"{seen.name} cannot leave: it is the only voter. Nothing was removed")
     if seen.peers:
@@ -69,7 +69,7 @@ def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
             " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
             " whole cluster, run `pulumi destroy`"
         )
-    return Departure.NEVER_JOINED
+    return WayOfLeaving.NEVER_JOINED
 
 
 def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import forgets_learner_in_update
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -38,7 +38,7 @@ def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
     ]
 
 
-def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
+def learner_objection(name: str, versions: Iterable[str]) -> MachineFinding | None:
     """Why a learner cannot get another peer URL while the members run these versions."""
     affected = next(filter(forgets_learner_in_update, versions), "")
     if not affected:
@@ -48,7 +48,7 @@ def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
         for minor in minors.SUPPORTED.values()
         if forgets_learner_in_update(minor.first_supported)
     )
-    return Finding(
+    return MachineFinding(
         f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
         " from then on, although it does not vote",
         by_hand(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
+from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ MACHINE = "machine"
 
 
 @dataclass(frozen=True)
-class Obstacle:
+class StartObstacle:
     """One reason why the next start of a member would fail."""
 
     kind: str
@@ -36,7 +36,7 @@ class Obstacle:
         return self.kind in {DATA, DATABASE}
 
 
-def described(obstacles: Sequence[Obstacle]) -> str:
+def described(obstacles: Sequence[StartObstacle]) -> str:
     """The problem, to be printed after the member's name."""
     return "etcd runs, but could not start again: " + "; ".join(each.evidence for each in obstacles)
 
@@ -58,17 +58,17 @@ def back_up(name: str, *, has_backups: bool) -> Remedy:
     )
 
 
-def advice(name: str, obstacles: Sequence[Obstacle], *, has_backups: bool) -> str:
+def advice(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
     """What to do first. The cure for the data depends on the other members."""
     if any(each.is_of_data for each in obstacles):
         return back_up(name, has_backups=has_backups) + "; then follow `etcd-cluster status`"
     if cures := [each.cure for each in obstacles if each.cure]:
         return f"on its node, {' and '.join(dict.fromkeys(cures))}"
-    repair = Edit("etcd_repair", Change.RAISE, name)
+    repair = Edit("etcd_repair", EditKind.RAISE, name)
     return Remedy("raise {repair} on its {host} and run {up}", repair=repair, up=UP)
 
 
-def objection(name: str, obstacles: Sequence[Obstacle], *, has_backups: bool) -> str:
+def objection(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
     """Why the member must not restart; empty without obstacles."""
     if not obstacles:
         return ""

@@ -11,7 +11,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members.gate import alarm_fault
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -59,7 +59,7 @@ class Survey:
 
 
 @dataclass(frozen=True)
-class Change:
+class VersionChange:
     """A change of a member's minor version, planned or in progress."""
 
     name: str
@@ -125,14 +125,14 @@ def _first_change_to(releases: str, example: str = "") -> Remedy:
     )
 
 
-def skip_objection(begin: str, desired: str) -> Finding | None:
+def skip_objection(begin: str, desired: str) -> MachineFinding | None:
     """Why etcd cannot change between these minor versions directly; None if it can."""
     if follows(begin, desired) or follows(desired, begin):
         return None
     major, minor = numbers(begin)
     between = f"{major}.{minor + (1 if older(begin, desired) else -1)}"
     is_supported = {between, desired} <= minors.SUPPORTED.keys()
-    return Finding(
+    return MachineFinding(
         "etcd changes by one minor version at a time",
         _first_change_to(
             f"a {between} release", minors.SUPPORTED[between].tested_release if is_supported else ""
@@ -165,7 +165,7 @@ def survey_fault(survey: Survey, version: str = "") -> str:
     return "" if survey.answering else "no member reports its version"
 
 
-def objection(change: Change) -> Finding | None:
+def objection(change: VersionChange) -> MachineFinding | None:
     """Why healthy members must not make this change; None if they may.
 
     They must run the old or the new minor version, so an incomplete change can be finished or
@@ -173,19 +173,19 @@ def objection(change: Change) -> Finding | None:
     """
     survey, desired = change.survey, change.desired
     if not survey.minors:
-        return Finding("the members do not report their versions", NO_REMEDY)
+        return MachineFinding("the members do not report their versions", NO_REMEDY)
     if not set(survey.minors) <= {change.begin, desired}:
         running = " and ".join(survey.minors)
         releases = sorted((member.version for member in survey.answering), key=numbers)
         nearest = releases[-1 if change.is_upgrade else 0]
-        return Finding(
+        return MachineFinding(
             f"the members run etcd {running}, so an earlier version change is incomplete",
             _first_change_to("a release of one of these", nearest),
         )
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
-        return Finding(
+        return MachineFinding(
             f"a learner does not answer: {broken}",
             by_hand(Action.OTHER, Text("delete its {line} from the {inventory} first")),
         )
@@ -193,15 +193,15 @@ def objection(change: Change) -> Finding | None:
     floor = target.upgrade_floor if target and change.is_upgrade else None
     for member in survey.answering:
         if not member.is_voter and not change.has_begun:
-            return Finding(
+            return MachineFinding(
                 f"{member.name} is a learner",
                 Remedy(
                     "delete {learner} from its {host}, or delete its {line}, first",
-                    learner=Edit("etcd_learner", remedy.Change.DELETE, member.name),
+                    learner=Edit("etcd_learner", remedy.EditKind.DELETE, member.name),
                 ),
             )
         if floor and older(member.version, floor):
-            return Finding(
+            return MachineFinding(
                 f"{member.name} runs etcd {member.version}, but an upgrade to {desired} requires"
                 f" {floor} or later",
                 _first_change_to(f"such a {change.begin} release"),

@@ -23,7 +23,7 @@ class Outcome(Enum):
     REFUSE = "refuse"
 
 
-class Stage(Enum):
+class OperationStage(Enum):
     """How far the operation that is in the way has to be for a row to apply."""
 
     PRESENT = "it is half done, or it is a trouble"
@@ -34,7 +34,7 @@ class Stage(Enum):
 
 
 @dataclass(frozen=True)
-class Row:
+class TableRow:
     """A ruling on the operations in `asked` while all of `when` are in one of the `stages`."""
 
     name: str
@@ -47,7 +47,7 @@ class Row:
     """The situation in words, to follow "while". For BEGINNING, the table has the words."""
     ways: tuple[Remedy, ...] = ()
     """Alternative remedies. A ruling names those that the table admits."""
-    stages: tuple[Stage, ...] = (Stage.PRESENT,)
+    stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
     """Operations that cure the trouble first if the same update has them."""
     not_advised: tuple[Operation, ...] = ()

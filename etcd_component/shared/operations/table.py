@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
 from etcd_component.advice import remedy, text
-from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.operations.operations import Operation, Situation
-from etcd_component.shared.operations.row import Outcome, Row, Stage
+from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 from etcd_component.shared.operations.table_rows import ROWS
 
 if TYPE_CHECKING:
@@ -68,10 +68,10 @@ class Ruling:
         """A refusal, or its last part, with the name of its rule."""
         return message + text.Text(" [rule: {rule}]", rule=self.rule)
 
-    def finding(self, denial: str) -> Finding:
+    def finding(self, denial: str) -> MachineFinding:
         """The refusal and its fix. `denial` begins the sentence, like "etcd-5 cannot join"."""
         clause = self.clause or "while " + self.reason
-        return Finding(denial + " " + clause, self.named(self.remedy))
+        return MachineFinding(denial + " " + clause, self.named(self.remedy))
 
 
 def decide(situation: Situation, asked: Operation, alongside: Collection[Operation] = ()) -> Ruling:
@@ -106,7 +106,11 @@ def in_one_update(asked: Operation, other: Operation) -> Ruling:
 def on_one_member(asked: Operation, other: Operation) -> Ruling:
     """The ruling for a node whose member would undergo both operations at once."""
     for row in ROWS:
-        if Stage.SAME_MEMBER in row.stages and row.when == (other,) and asked in row.operations:
+        if (
+            OperationStage.SAME_MEMBER in row.stages
+            and row.when == (other,)
+            and asked in row.operations
+        ):
             return Ruling(row.outcome, rule=row.name)
     return Ruling()
 
@@ -126,7 +130,7 @@ def asked_by(advice: Remedy) -> Operation | None:
 
 def _operation_of(step: Step) -> Operation | None:
     if isinstance(step, Edit):
-        is_undone = step.value in (Change.DELETE, Change.REVERT)
+        is_undone = step.value in (EditKind.DELETE, EditKind.REVERT)
         return Operation.REVERT if is_undone else _EDITS.get(step.parameter)
     if isinstance(step, Command):
         return next((each for line, each in _COMMANDS.items() if step.line.startswith(line)), None)
@@ -134,7 +138,9 @@ def _operation_of(step: Step) -> Operation | None:
     return Operation.CONTINUE if step.action is Action.UNDO_EDIT else None
 
 
-def _row(situation: Situation, asked: Operation, alongside: Collection[Operation]) -> Row | None:
+def _row(
+    situation: Situation, asked: Operation, alongside: Collection[Operation]
+) -> TableRow | None:
     """The first row that applies. An update without an edit asks for all that is under way."""
     operations = {asked}
     if asked is Operation.CONTINUE:
@@ -144,8 +150,10 @@ def _row(situation: Situation, asked: Operation, alongside: Collection[Operation
     for row in ROWS:
         if not present.issuperset(row.when):
             continue
-        is_late = Stage.IRREVERSIBLE in row.stages and situation.irreversible.intersection(row.when)
-        if not (is_late or Stage.PRESENT in row.stages):
+        is_late = OperationStage.IRREVERSIBLE in row.stages and situation.irreversible.intersection(
+            row.when
+        )
+        if not (is_late or OperationStage.PRESENT in row.stages):
             continue
         # What is under way never waits for something else that is, or each could wait for ever.
         is_about_operations = situation.under_way.issuperset(row.when)
@@ -162,14 +170,16 @@ def _beside(situation: Situation, asked: Operation, alongside: Collection[Operat
             continue
         if asked not in row.operations:
             continue
-        if Stage.SAME_UPDATE in row.stages:
+        if OperationStage.SAME_UPDATE in row.stages:
             return Ruling(row.outcome, row.reason, row.ways, row.name, row.clause)
-        if Stage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(situation.under_way):
+        if OperationStage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(
+            situation.under_way
+        ):
             return _one_after_another(row)
     return Ruling()
 
 
-def _one_after_another(row: Row) -> Ruling:
+def _one_after_another(row: TableRow) -> Ruling:
     (first,) = row.when
     assert isinstance(first, Operation)
     fix = Remedy(

@@ -7,11 +7,11 @@ is generated from these rows, and tests/unit/table requires that each cell has a
 from __future__ import annotations
 
 from etcd_component.advice import remedy
-from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Remedy
+from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
-from etcd_component.shared.operations.row import Outcome, Row, Stage
+from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 
 _REPEAT = Remedy(
     "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
@@ -30,13 +30,13 @@ _MARK_LOST = Remedy(
 )
 _RESTORE = Remedy(
     "if they are gone for good, restore the data of a survivor ({restore})",
-    restore=Edit("etcd_restore", Change.RAISE),
+    restore=Edit("etcd_restore", EditKind.RAISE),
     up=UP,
 )
 _DEFRAG = Remedy("run {defrag}", defrag=remedy.DEFRAG)
 _RAISE_QUOTA = Remedy(
     "raise {quota}, run {up} and then {defrag}",
-    quota=Edit("etcd_quota", Change.RAISE),
+    quota=Edit("etcd_quota", EditKind.RAISE),
     up=UP,
     defrag=remedy.DEFRAG,
 )
@@ -63,12 +63,12 @@ _MAKE_ROOM = Remedy(
 )
 _ADOPT = Remedy(
     "use that stack, or adopt the cluster with the {inventory} that {inspect} prints",
-    adopt=Edit("etcd_adopt", Change.RAISE),
+    adopt=Edit("etcd_adopt", EditKind.RAISE),
     inspect=Command("etcd-cluster inspect"),
 )
 _SET_CLOCK = Manual(Action.SET_CLOCK, "synchronise both clocks with chrony or systemd-timesyncd")
 _FINISH_WITH_ROOM = Remedy(
-    "under NOSPACE raise {quota}, and run {up}", quota=Edit("etcd_quota", Change.RAISE), up=UP
+    "under NOSPACE raise {quota}, and run {up}", quota=Edit("etcd_quota", EditKind.RAISE), up=UP
 )
 _REMOVE_LATER = Remedy(
     "{undo}, run {up}, and then repeat it",
@@ -77,19 +77,19 @@ _REMOVE_LATER = Remedy(
 )
 REPLACE_EXPIRED_CA = Remedy(
     "set {ca_cert} and {ca_key} to its renewal or to another CA, and run {up}",
-    ca_cert=Edit("etcd_ca_cert", Change.SET),
-    ca_key=Edit("etcd_ca_key", Change.SET),
+    ca_cert=Edit("etcd_ca_cert", EditKind.SET),
+    ca_key=Edit("etcd_ca_key", EditKind.SET),
     up=UP,
 )
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
 _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE)
 """They may start a member, which becomes ready only once it has connected to its peers."""
-_HALF_DONE_OR_BEGINNING = (Stage.PRESENT, Stage.BEGINNING)
+_HALF_DONE_OR_BEGINNING = (OperationStage.PRESENT, OperationStage.BEGINNING)
 
 _TROUBLES = (
     # These write to every disk. The cure of one member, or of one after another, does not.
-    Row(
+    TableRow(
         "data-disk-full",
         (Trouble.DISK_FULL,),
         (Op.RESTART, Op.RAISE_QUOTA, Op.HAND_BACK),
@@ -98,7 +98,7 @@ _TROUBLES = (
         (Remedy("{free}", free=Manual(Action.FREE_DISK, "free space or inodes on that disk")),),
         not_advised=(Op.CREATE, Op.RESTORE),
     ),
-    Row(
+    TableRow(
         "clock-is-wrong",
         (Trouble.WRONG_CLOCK,),
         (Op.CLAIM,),
@@ -106,7 +106,7 @@ _TROUBLES = (
         "a clock is wrong, so new certificates would not be valid",
         (Remedy("{correct}", correct=_SET_CLOCK),),
     ),
-    Row(
+    TableRow(
         "state-is-lost",
         (Trouble.LOST_STATE,),
         (Op.CLAIM,),
@@ -115,7 +115,7 @@ _TROUBLES = (
         (_ADOPT,),
     ),
     # The backup before a change of the version runs before the members get a new CA.
-    Row(
+    TableRow(
         "version-with-expired-ca",
         (Trouble.EXPIRED_CA,),
         (Op.VERSION_CHANGE,),
@@ -123,7 +123,7 @@ _TROUBLES = (
         "the CA has expired, so no backup can be taken",
         (remedy.by_hand(Action.OTHER, "keep the version until an update has replaced the CA"),),
     ),
-    Row(
+    TableRow(
         "ca-has-expired",
         (Trouble.EXPIRED_CA,),
         (Op.RESTART, Op.GROW, Op.SHRINK, Op.RESTORE, Op.REPAIR, Op.REJOIN, Op.ACCESS_CHANGE),
@@ -134,7 +134,7 @@ _TROUBLES = (
         clause="so members, their settings and users cannot change",
     ),
     # These are causes of a lost quorum or voter, so they come before the rows about those.
-    Row(
+    TableRow(
         "peer-port-is-closed",
         (Trouble.PEER_PORT_CLOSED,),
         (Op.RESTART,),
@@ -148,7 +148,7 @@ _TROUBLES = (
             Op.MOVE,
         ),
     ),
-    Row(
+    TableRow(
         "member-is-cut-off",
         (Trouble.CUT_OFF,),
         (),
@@ -158,7 +158,7 @@ _TROUBLES = (
         unless=(Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.RAISE_QUOTA),
         not_advised=_NEED_PEERS,
     ),
-    Row(
+    TableRow(
         "disk-is-slow",
         (Trouble.SLOW_DISK,),
         (),
@@ -168,7 +168,7 @@ _TROUBLES = (
         unless=(Op.RESTORE, Op.REMOVE_LOST, Op.RAISE_QUOTA),
         not_advised=(Op.RESTART, Op.GROW),
     ),
-    Row(
+    TableRow(
         "quorum-is-lost",
         (Trouble.NO_QUORUM,),
         (Op.RESTART, Op.DEFRAG, Op.RAISE_QUOTA),
@@ -178,7 +178,7 @@ _TROUBLES = (
         unless=(Op.CREATE, Op.RESTORE, Op.MOVE),
         not_advised=(Op.GROW, Op.SHRINK, Op.PASSWORD_ROTATION, Op.REJOIN, Op.REMOVE_LOST),
     ),
-    Row(
+    TableRow(
         "no-voter-to-spare",
         (Trouble.NO_SPARE_VOTER,),
         (Op.DEFRAG, Op.RAISE_QUOTA),
@@ -187,7 +187,7 @@ _TROUBLES = (
         (_START, _MARK_LOST),
         unless=(Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.REJOIN),
     ),
-    Row(
+    TableRow(
         "voter-is-down",
         (Trouble.VOTER_AWAY,),
         (Op.RESTART,),
@@ -198,7 +198,7 @@ _TROUBLES = (
         not_advised=(Op.GROW,),
     ),
     # Our own cures need root's login from the state.
-    Row(
+    TableRow(
         "nospace-without-state",
         (Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
         (Op.ADOPTION,),
@@ -207,17 +207,17 @@ _TROUBLES = (
         (_MAKE_ROOM_FIRST,),
     ),
     # They also need the agent on every node.
-    Row(
+    TableRow(
         "nospace-during-hand-back",
         (Op.HAND_BACK, Trouble.NOSPACE_HISTORY),
         (),
         Outcome.REFUSE,
         "the database is full, and the former tool has a member again",
         (_MAKE_ROOM,),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
         not_advised=(Op.DEFRAG, Op.RAISE_QUOTA),
     ),
-    Row(
+    TableRow(
         "nospace-by-live-data",
         (Trouble.NOSPACE_LIVE,),
         (Op.DEFRAG,),
@@ -225,7 +225,7 @@ _TROUBLES = (
         "the alarm NOSPACE is raised, and live data fills the quota",
         (_RAISE_QUOTA, _DELETE_KEYS),
     ),
-    Row(
+    TableRow(
         "nospace-alarm",
         (Trouble.NOSPACE_HISTORY,),
         (Op.RESTART,),
@@ -237,8 +237,8 @@ _TROUBLES = (
 )
 
 _UNDER_WAY = (
-    Row("give-up-adoption", (Op.ADOPTION,), (Op.DESTROY, Op.HAND_BACK), Outcome.TAKE_BACK),
-    Row(
+    TableRow("give-up-adoption", (Op.ADOPTION,), (Op.DESTROY, Op.HAND_BACK), Outcome.TAKE_BACK),
+    TableRow(
         "edit-during-adoption",
         (Op.ADOPTION,),
         (Op.GROW, Op.SHRINK, Op.PATCH_RELEASE, *_MINOR, Op.MOVE, Op.RESTORE, Op.REVERT),
@@ -246,7 +246,7 @@ _UNDER_WAY = (
         "the adoption has not finished",
         (_REPEAT, _GIVE_UP),
     ),
-    Row(
+    TableRow(
         "lost-during-adoption",
         (Op.ADOPTION,),
         (Op.REMOVE_LOST,),
@@ -261,27 +261,27 @@ _UNDER_WAY = (
             ),
         ),
     ),
-    Row(
+    TableRow(
         "revert-of-serving-restore",
         (Op.RESTORE,),
         (Op.REVERT,),
         Outcome.FINISH_FIRST,
         "the restore has not finished, and a member serves the restored data already",
         (_REPEAT,),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
     ),
     # The others have yet to join that member, which needs its minor version.
-    Row(
+    TableRow(
         "version-during-restore",
         (Op.RESTORE,),
         _MINOR,
         Outcome.FINISH_FIRST,
         "the restore has not finished, and a member serves the restored data already",
         (_REPEAT,),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
     ),
     # The revert would delete the only record of the new password.
-    Row(
+    TableRow(
         "revert-of-new-password",
         (Op.PASSWORD_ROTATION,),
         (Op.REVERT,),
@@ -294,9 +294,9 @@ _UNDER_WAY = (
                 up=UP,
             ),
         ),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
     ),
-    Row(
+    TableRow(
         "members-during-restore",
         (Op.RESTORE,),
         (Op.SHRINK, Op.MOVE),
@@ -309,13 +309,13 @@ _UNDER_WAY = (
             ),
             Remedy(
                 "to give it up, delete {restore}",
-                restore=Edit("etcd_restore", Change.DELETE),
+                restore=Edit("etcd_restore", EditKind.DELETE),
                 up=UP,
             ),
         ),
     ),
     # Deletions come last in an update, and log in with the password that the state has.
-    Row(
+    TableRow(
         "password-during-removal",
         (Op.SHRINK,),
         (Op.PASSWORD_ROTATION,),
@@ -324,7 +324,7 @@ _UNDER_WAY = (
         (_REPEAT,),
         stages=_HALF_DONE_OR_BEGINNING,
     ),
-    Row(
+    TableRow(
         "removal-during-password-change",
         (Op.PASSWORD_ROTATION,),
         (Op.SHRINK,),
@@ -333,7 +333,7 @@ _UNDER_WAY = (
         (_REPEAT,),
     ),
     # A member may still trust a CA whose certificates all have names.
-    Row(
+    TableRow(
         "logins-during-ca-rotation",
         (Op.CA_ROTATION,),
         (Op.CERT_LOGINS,),
@@ -342,7 +342,7 @@ _UNDER_WAY = (
         (_REPEAT,),
         stages=_HALF_DONE_OR_BEGINNING,
     ),
-    Row(
+    TableRow(
         "defrag-during-restore",
         (Op.RESTORE,),
         (Op.DEFRAG,),
@@ -351,7 +351,7 @@ _UNDER_WAY = (
         (_FINISH,),
     ),
     # The restart would take a step of the unfinished operation.
-    Row(
+    TableRow(
         "defrag-during-move",
         (Op.MOVE,),
         (Op.DEFRAG_BY_RESTART,),
@@ -360,7 +360,7 @@ _UNDER_WAY = (
         (_FINISH_WITH_ROOM,),
         clause="while its peer URL changes",
     ),
-    Row(
+    TableRow(
         "defrag-during-port-change",
         (Op.PORT_CHANGE,),
         (Op.DEFRAG_BY_RESTART,),
@@ -369,7 +369,7 @@ _UNDER_WAY = (
         (_FINISH_WITH_ROOM,),
         clause="while its peer URL changes",
     ),
-    Row(
+    TableRow(
         "defrag-during-adoption",
         (Op.ADOPTION,),
         (Op.DEFRAG_BY_RESTART,),
@@ -379,7 +379,7 @@ _UNDER_WAY = (
         clause="before it is adopted",
     ),
     # The former unit has no relay to reach the others with.
-    Row(
+    TableRow(
         "hand-back-during-move",
         (Op.MOVE,),
         (Op.HAND_BACK,),
@@ -387,11 +387,11 @@ _UNDER_WAY = (
         "the move has not finished",
         (_FINISH,),
     ),
-    Row("undo-upgrade", (Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
-    Row("undo-downgrade", (Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
+    TableRow("undo-upgrade", (Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
+    TableRow("undo-downgrade", (Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
     # A new member must have the minor version of all voters.
     # All members of a restored cluster join it with the declared one.
-    Row(
+    TableRow(
         "join-during-upgrade",
         (Op.UPGRADE,),
         (Op.GROW,),
@@ -401,7 +401,7 @@ _UNDER_WAY = (
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
-    Row(
+    TableRow(
         "join-during-downgrade",
         (Op.DOWNGRADE,),
         (Op.GROW,),
@@ -412,7 +412,7 @@ _UNDER_WAY = (
         unless=(Op.RESTORE,),
     ),
     # The version does not change while the cluster has a learner.
-    Row(
+    TableRow(
         "version-during-join",
         (Op.GROW,),
         _MINOR,
@@ -421,7 +421,7 @@ _UNDER_WAY = (
         (_REPEAT,),
         unless=(Op.RESTORE,),
     ),
-    Row(
+    TableRow(
         "version-during-creation",
         (Op.CREATE,),
         _MINOR,
@@ -430,8 +430,8 @@ _UNDER_WAY = (
         (_REPEAT,),
         unless=(Op.RESTORE,),
     ),
-    Row("give-up-creation", (Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
-    Row(
+    TableRow("give-up-creation", (Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
+    TableRow(
         "update-after-late-destroy",
         (Op.DESTROY,),
         (Op.REVERT,),
@@ -444,10 +444,10 @@ _UNDER_WAY = (
                 destroy=remedy.DESTROY,
             ),
         ),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
     ),
-    Row("revert-destroy", (Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row(
+    TableRow("revert-destroy", (Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow(
         "access-during-destroy",
         (Op.DESTROY,),
         (Op.REMOVE_ACCESS,),
@@ -458,7 +458,7 @@ _UNDER_WAY = (
         " that remove them",
     ),
     # The converted state has only placeholders for the deletions.
-    Row(
+    TableRow(
         "removal-during-migration",
         (Op.MIGRATION,),
         (Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY),
@@ -472,7 +472,7 @@ _UNDER_WAY = (
             ),
         ),
     ),
-    Row(
+    TableRow(
         "edit-during-hand-back",
         (Op.HAND_BACK,),
         (Op.RESTART, Op.PASSWORD_ROTATION, Op.RESTORE, Op.DEFRAG, Op.RAISE_QUOTA),
@@ -485,11 +485,11 @@ _UNDER_WAY = (
                 destroy=remedy.DESTROY,
             ),
         ),
-        stages=(Stage.IRREVERSIBLE,),
+        stages=(OperationStage.IRREVERSIBLE,),
         not_advised=(Op.REVERT,),
     ),
-    Row("undo-hand-back", (Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
-    Row(
+    TableRow("undo-hand-back", (Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
+    TableRow(
         "removal-during-hand-back",
         (Op.HAND_BACK,),
         (Op.SHRINK,),
@@ -500,67 +500,74 @@ _UNDER_WAY = (
                 "{undo}, raise {repair} on that {host} to adopt its member again, run {up}, and"
                 " then repeat the edit",
                 undo=Manual(Action.UNDO_EDIT, "undo this edit"),
-                repair=Edit("etcd_repair", Change.RAISE),
+                repair=Edit("etcd_repair", EditKind.RAISE),
                 up=UP,
             ),
         ),
     ),
-    Row("revert-join", (Op.GROW,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-removal", (Op.SHRINK,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-restart", (Op.RESTART,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-upgrade", (Op.UPGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-downgrade", (Op.DOWNGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-ca-rotation", (Op.CA_ROTATION,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-move", (Op.MOVE,), (Op.REVERT,), Outcome.TAKE_BACK),
-    Row("revert-restore", (Op.RESTORE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-join", (Op.GROW,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-removal", (Op.SHRINK,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-restart", (Op.RESTART,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-upgrade", (Op.UPGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-downgrade", (Op.DOWNGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-ca-rotation", (Op.CA_ROTATION,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-move", (Op.MOVE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    TableRow("revert-restore", (Op.RESTORE,), (Op.REVERT,), Outcome.TAKE_BACK),
 )
 
 _IN_ONE_UPDATE = (
-    Row("restore-with-adoption", (Op.ADOPTION,), (Op.RESTORE,), stages=(Stage.BEGINNING,)),
-    Row(
+    TableRow(
+        "restore-with-adoption", (Op.ADOPTION,), (Op.RESTORE,), stages=(OperationStage.BEGINNING,)
+    ),
+    TableRow(
         "restore-with-move",
         (Op.MOVE,),
         (Op.RESTORE,),
-        stages=(Stage.BEGINNING,),
+        stages=(OperationStage.BEGINNING,),
         note=", even if that run finds no quorum",
     ),
-    Row("version-with-move", (Op.MOVE,), (Op.PATCH_RELEASE, *_MINOR), stages=(Stage.BEGINNING,)),
+    TableRow(
+        "version-with-move",
+        (Op.MOVE,),
+        (Op.PATCH_RELEASE, *_MINOR),
+        stages=(OperationStage.BEGINNING,),
+    ),
     # A member that leaves last would serve the former data until then.
-    Row(
+    TableRow(
         "removal-with-restore",
         (Op.RESTORE,),
         (Op.SHRINK,),
-        stages=(Stage.BEGINNING,),
+        stages=(OperationStage.BEGINNING,),
         note="; a machine that is gone stays declared, as lost",
     ),
-    Row(
+    TableRow(
         "move-with-port-change",
         (Op.PORT_CHANGE,),
         (Op.MOVE,),
-        stages=(Stage.SAME_UPDATE,),
+        stages=(OperationStage.SAME_UPDATE,),
         clause=Text("in the update that changes {etcd_peer_port}"),
         ways=(
             Remedy(
                 "run {up} with the new addresses alone, then change {port}",
-                port=Edit("etcd_peer_port", Change.REVERT),
+                port=Edit("etcd_peer_port", EditKind.REVERT),
                 up=UP,
             ),
         ),
     ),
-    Row(
+    TableRow(
         "access-with-password-change",
         (Op.PASSWORD_ROTATION,),
         (Op.REMOVE_ACCESS,),
-        stages=(Stage.SAME_UPDATE,),
+        stages=(OperationStage.SAME_UPDATE,),
         clause="in an update that changes root's password, because their removal needs the"
         " previous one",
         ways=(_REMOVE_LATER,),
     ),
-    Row(
+    TableRow(
         "ca-with-end-of-logins",
         (Op.END_CERT_LOGINS,),
         (Op.ORDINARY_CA,),
-        stages=(Stage.SAME_UPDATE,),
+        stages=(OperationStage.SAME_UPDATE,),
         clause=Text(
             "in the update that turns {etcd_cert_logins} off: meanwhile, every certificate with a"
             " name would log in without a password"
@@ -574,9 +581,11 @@ _IN_ONE_UPDATE = (
         ),
     ),
     # The nodes word these refusals, because they name the versions that they have found.
-    Row("version-with-port-change", (Op.PORT_CHANGE,), _MINOR, stages=(Stage.SAME_MEMBER,)),
-    Row("version-with-restore", (Op.RESTORE,), _MINOR, stages=(Stage.SAME_MEMBER,)),
-    Row("version-with-rejoin", (Op.REJOIN,), _MINOR, stages=(Stage.SAME_MEMBER,)),
+    TableRow(
+        "version-with-port-change", (Op.PORT_CHANGE,), _MINOR, stages=(OperationStage.SAME_MEMBER,)
+    ),
+    TableRow("version-with-restore", (Op.RESTORE,), _MINOR, stages=(OperationStage.SAME_MEMBER,)),
+    TableRow("version-with-rejoin", (Op.REJOIN,), _MINOR, stages=(OperationStage.SAME_MEMBER,)),
 )
 
 ROWS = (*_TROUBLES, *_UNDER_WAY, *_IN_ONE_UPDATE)

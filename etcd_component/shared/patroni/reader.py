@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.shared.patroni import parser
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.patroni.search import Call, Search, raft_term
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def read(
     call: Call, hints: Collection[str] = (), *, leases: bool = True, has_quorum: bool = True
-) -> Reading:
+) -> ScopesReading:
     """Read the scopes in any namespace. An ApiError becomes the reading's `error`.
 
     `hints` are prefixes below which scopes are expected. With `leases` it queries the age of each
@@ -29,12 +29,12 @@ def read(
     except ApiError as error:
         if has_quorum and isinstance(error, (Passing, AnswerTimeout)):
             return read(call, hints, has_quorum=False)
-        return Reading(error=str(error) or type(error).__name__)
+        return ScopesReading(error=str(error) or type(error).__name__)
     except (KeyError, TypeError, ValueError, AttributeError):
-        return Reading(error="the answer is not one of etcd's")
+        return ScopesReading(error="the answer is not one of etcd's")
 
 
-def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -> Reading:
+def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -> ScopesReading:
     search = Search(call, is_stale=is_stale)
     skipped = search.run(hints)
     scopes = parser.scopes(search.values, stamps=search.stamps)
@@ -48,7 +48,7 @@ def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -
         scopes = [_with_lease_ages(each, answers) for each in scopes]
     terms = {search.term, *map(raft_term, answers.values())}
     term = terms.pop() if len(terms) == 1 else 0
-    return Reading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped)
+    return ScopesReading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped)
 
 
 def _times_to_live(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:

@@ -9,10 +9,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from etcd_component.shared.patroni.scope import Reading, Server
+    from etcd_component.shared.patroni.scope import ScopesReading, Server
 
 
-def renewed(earlier: Reading, later: Reading, prefix: str) -> set[str]:
+def renewed(earlier: ScopesReading, later: ScopesReading, prefix: str) -> set[str]:
     """Return the members of a scope that have certainly renewed or written since `earlier`.
 
     Leases prove nothing across terms, so start again from `later` if its term is another.

@@ -114,7 +114,7 @@ class Scope:
 
 
 @dataclass(frozen=True)
-class Reading:
+class ScopesReading:
     """A cluster had these scopes at one moment."""
 
     scopes: tuple[Scope, ...] = ()

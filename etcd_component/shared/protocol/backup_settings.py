@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.backups.backup import Keep
 from etcd_component.shared.io import files
@@ -85,7 +85,7 @@ class BackupSettings:
             )
         advice = Remedy(
             "Raise {repair} on this {host} and run {up}",
-            repair=Edit("etcd_repair", Change.RAISE),
+            repair=Edit("etcd_repair", EditKind.RAISE),
             up=UP,
         )
         with refusing(ValueError, f"{paths.backup_settings} cannot be read", advice):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from etcd_component.shared.diagnosis.rejections import Rejection
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 
 LOOK = "look"
 RECONNECT = "reconnect"
@@ -18,7 +18,7 @@ DIVERT = "divert"
 class Renewals:
     """A member has watched Patroni's scopes for a while."""
 
-    reading: Reading
+    reading: ScopesReading
     renewing: tuple[str, ...] = ()
     """The leaders of the scopes with these prefixes have certainly reached etcd meanwhile."""
     has_alarm: bool = False

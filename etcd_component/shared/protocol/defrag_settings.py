@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, refusing
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 SCHEMA = 1
 _REPAIR = Remedy(
-    "Raise {repair} on this {host} and run {up}", repair=Edit("etcd_repair", Change.RAISE), up=UP
+    "Raise {repair} on this {host} and run {up}", repair=Edit("etcd_repair", EditKind.RAISE), up=UP
 )
 
 

@@ -29,7 +29,7 @@ RELOAD_SECONDS = 90
 
 
 @dataclass(frozen=True)
-class Request:
+class DeliveryRequest:
     """What one client should have on a server. `directory` to `restart` are its delivery's."""
 
     mode: Mode
@@ -55,7 +55,7 @@ class Request:
 
 
 @dataclass(frozen=True)
-class Settings:
+class FoundSettings:
     """The settings for etcd that are found on a server, compared with the request."""
 
     user: str = ""
@@ -84,7 +84,7 @@ class Settings:
 
 
 @dataclass(frozen=True)
-class Program:
+class ClientProgram:
     """A Patroni, a vip-manager or the unit of another client, as it is after the visit."""
 
     unit: str = ""
@@ -92,7 +92,7 @@ class Program:
     is_running: bool = False
     config: str = ""
     """The file or directory of its configuration."""
-    settings: Settings = Settings()
+    settings: FoundSettings = FoundSettings()
     """What that configuration and its environment say. A running Patroni's certificate and CAs
     are those at the paths that it was started with."""
     problem: str = ""
@@ -119,7 +119,7 @@ class Program:
 
 
 @dataclass(frozen=True)
-class Report:
+class DeliveryReport:
     """What one client has on a server after a visit."""
 
     client: str
@@ -129,9 +129,9 @@ class Report:
     """If false, nothing but `error` is known."""
     directory: str = ""
     """Empty if `error` has kept the guest from looking; the rest then says nothing."""
-    settings: Settings = Settings()
+    settings: FoundSettings = FoundSettings()
     """What the files in that directory say."""
-    programs: tuple[Program, ...] = ()
+    programs: tuple[ClientProgram, ...] = ()
     """Empty if none is installed. A client may have several Patronis on one server."""
     outdated: tuple[str, ...] = ()
     """The paths that WRITE would change."""

@@ -8,7 +8,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.rejections import Rejection
 from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.machine.missing_disk import Missing
-from etcd_component.shared.members.next_start import Obstacle
+from etcd_component.shared.members.next_start import StartObstacle
 from etcd_component.shared.space.disk import Disk
 
 SCHEMA = 1
@@ -164,7 +164,7 @@ class Facts:
     has_unreadable_backup_settings: bool = False
     stored_members: tuple[Member, ...] = ()
     """The member list in its database."""
-    start_obstacles: tuple[Obstacle, ...] = ()
+    start_obstacles: tuple[StartObstacle, ...] = ()
     """Why its etcd, which serves, could not start again."""
     refusal: str = ""
     """The message with which it has refused a step of the last update; empty if it has not."""

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Login:
+class EtcdLogin:
     """Patroni demotes its primary as soon as its login fails, also in failsafe mode."""
 
     name: str

@@ -35,7 +35,7 @@ _MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "s
 
 
 @dataclass(frozen=True)
-class Change:
+class ScopeChange:
     """What becomes of one scope, or one Citus group, in restored data. Names follow the prefix."""
 
     prefix: str
@@ -85,7 +85,7 @@ def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
     }
 
 
-def changes(restored: Mapping[str, str], current: Scopes) -> list[Change]:
+def changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
     """A change for each scope that is in the restored keys or in the current data."""
     past = by_prefix(restored)
     return [
@@ -94,14 +94,14 @@ def changes(restored: Mapping[str, str], current: Scopes) -> list[Change]:
     ]
 
 
-def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) -> Change:
+def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) -> ScopeChange:
     if "initialize" in past and not is_proven(current):
         # A server with another system ID would exit, and without the key an empty server would
         # create a new database. An empty value causes neither, and the leader fills it in.
         current = {"initialize": "", **current}
     lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(MEMBERS)}
-    return Change(
+    return ScopeChange(
         prefix,
         tuple(sorted(past.keys() - lasting.keys() - leased.keys())),
         lasting,

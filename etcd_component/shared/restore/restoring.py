@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from etcd_component.advice.remedy import Remedy
 from etcd_component.advice.text import Text
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.space.quota import enough_for, fits
 from etcd_component.shared.values.sizes import MIB
 
@@ -29,7 +29,7 @@ def first_revision(now: int, highest_seen: int) -> int:
     return max(by_clock, highest_seen + _MARGIN)
 
 
-def over_quota(name: str, size: int, quota: int) -> Finding | None:
+def over_quota(name: str, size: int, quota: int) -> MachineFinding | None:
     """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
     if fits(size, quota):
         return None
@@ -40,6 +40,6 @@ def over_quota(name: str, size: int, quota: int) -> Finding | None:
         size=size / MIB,
         quota=quota / MIB,
     )
-    return Finding(
+    return MachineFinding(
         problem, Remedy("set {enough} or more in the same edit", enough=enough_for(size))
     )

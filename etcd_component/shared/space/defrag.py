@@ -64,7 +64,7 @@ class Attempt:
 
 
 @dataclass(frozen=True)
-class Situation:
+class DefragSituation:
     """What a member's timer knows before it asks the other members."""
 
     own: ObservedMember
@@ -125,7 +125,7 @@ def compacts(rule: Rule, own: ObservedMember) -> bool:
     return rule.compact and is_full and own.revision > own.compacted
 
 
-def is_due(rule: Rule, situation: Situation) -> bool:
+def is_due(rule: Rule, situation: DefragSituation) -> bool:
     """Whether the timer defragments its member."""
     own, last = situation.own, situation.last
     if situation.has_alarm and not is_safe(own):
@@ -148,7 +148,7 @@ def is_futile(before: ObservedMember, size: int) -> bool:
 
 
 def lets_followers_go_first(
-    rule: Rule, situation: Situation, members: Iterable[ObservedMember], waited: int
+    rule: Rule, situation: DefragSituation, members: Iterable[ObservedMember], waited: int
 ) -> bool:
     """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
     followers = _followers(members)

@@ -18,7 +18,7 @@ _SPARE = 64 * MIB
 _FEWEST = Keep(last=1, hourly=0, daily=0, weekly=0)
 
 DATA, BACKUPS = "etcd's data", "backups"
-"""Kinds of `Use` that the decisions know."""
+"""Kinds of `DiskUse` that the decisions know."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Footprint:
 
 
 @dataclass(frozen=True)
-class Use:
+class DiskUse:
     """Files of ours on a disk."""
 
     kind: str
@@ -79,7 +79,7 @@ class Disk:
     """For users without privileges, such as etcd."""
     members: tuple[Footprint, ...] = ()
     """Of all clusters with data on it."""
-    uses: tuple[Use, ...] = ()
+    uses: tuple[DiskUse, ...] = ()
     backups: LocalBackups | None = None
     data: str = ""
     """The instance's data directory; empty if that is on another disk."""

@@ -10,24 +10,24 @@ from etcd_component.model.resource_names import RESTORE_STEPS, SERVICE_STEPS, St
 from etcd_component.remote_agent.command_line import proves, without_sudo
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state.last_update import LastUpdate, RecordedCommand
 from etcd_component.state.records.instance import (
     Binary,
     Declared,
     InstanceRecord,
-    Move,
+    MoveRecord,
     Reports,
     RestoreProgress,
-    Rollout,
+    RolloutRecord,
 )
-from etcd_component.state.records.machine import Claim, Counters
+from etcd_component.state.records.machine import ClaimRecord, Counters
 from etcd_component.state.records.monitor import MonitorMachine
 
 
 def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool) -> InstanceRecord:
     """The record of an instance. `is_destroying`: whether a destroy has left gaps in its steps."""
 
-    def step(which: Step) -> Command | None:
+    def step(which: Step) -> RecordedCommand | None:
         return state.step(name, which)
 
     def output(key: str) -> Any:
@@ -88,7 +88,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         is_learner=joined.learner,
         joined_with=_counters(joined),
         rollout=_rollout(step("rollout"), desired),
-        move=Move(
+        move=MoveRecord(
             claimed.move, state.result(name, "move").move, claimed.moved_from, claimed.moved_to
         ),
         restore=_restore(state, name),
@@ -124,7 +124,7 @@ def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
     )
 
 
-def _has_proof(command: Command | None) -> bool:
+def _has_proof(command: RecordedCommand | None) -> bool:
     return command is not None and proves(command.stdout)
 
 
@@ -142,10 +142,10 @@ def _keeps_final_snapshot(state: LastUpdate, cluster: str, name: str, *, is_surv
     return guard is not None and not guard.result.no_final_snapshot
 
 
-def _claim(node: Command) -> Claim:
+def _claim(node: RecordedCommand) -> ClaimRecord:
     result = node.result
     first_address, *_ = node.inputs.get("triggers") or [""]
-    return Claim(
+    return ClaimRecord(
         result.agent,
         _counters(result),
         first_address,
@@ -165,13 +165,13 @@ def _binary(result: Result) -> Binary:
     return Binary(result.version, result.method, result.url, result.checksums)
 
 
-def _rollout(command: Command | None, desired: Mapping[str, Any]) -> Rollout | None:
+def _rollout(command: RecordedCommand | None, desired: Mapping[str, Any]) -> RolloutRecord | None:
     if command is None:
         return None
     # An update records the line that it wants before it runs anything.
     is_current = desired.get("rollout") == without_sudo(command.text("create"))
     result = command.result
-    return Rollout(result.version, result.to, _counters(result), is_current)
+    return RolloutRecord(result.version, result.to, _counters(result), is_current)
 
 
 def _restore(state: LastUpdate, name: str) -> RestoreProgress:

@@ -7,7 +7,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.state.decoding import machines, pki
 from etcd_component.state.decoding.cluster import cluster_record
-from etcd_component.state.last_update import Command, LastUpdate, Resource, parse
+from etcd_component.state.last_update import LastUpdate, RecordedCommand, Resource, parse
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
@@ -93,7 +93,7 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
 
 def _deletable(
     state: LastUpdate, clusters: Mapping[str, ClusterRecord]
-) -> Iterator[tuple[str, Command]]:
+) -> Iterator[tuple[str, RecordedCommand]]:
     """The Commands that have a deletion, each after its cluster; none of a lost instance."""
     instances = (each for cluster in clusters.values() for each in cluster.instances.values())
     lost = tuple(f"{each.name}-" for each in instances if each.lost)

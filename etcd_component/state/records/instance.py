@@ -22,7 +22,7 @@ class Binary:
 
 
 @dataclass(frozen=True, slots=True)
-class Rollout:
+class RolloutRecord:
     """What a member ran with after its last rollout."""
 
     version: str
@@ -34,7 +34,7 @@ class Rollout:
 
 
 @dataclass(frozen=True, slots=True)
-class Move:
+class MoveRecord:
     """The changes of a member's address."""
 
     count: int = 0
@@ -149,8 +149,8 @@ class InstanceRecord(MachineRecord):
     has_tried_to_join: bool = False
     is_learner: bool = False
     joined_with: Counters = field(default_factory=Counters)
-    rollout: Rollout | None = None
-    move: Move = Move()
+    rollout: RolloutRecord | None = None
+    move: MoveRecord = MoveRecord()
     restore: RestoreProgress = RestoreProgress()
     is_removed_as_lost: bool = False
     has_proof_of_removal: bool = False

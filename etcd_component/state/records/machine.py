@@ -15,7 +15,7 @@ class Counters:
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
+class ClaimRecord:
     """The claim of a node, and what its uninstall will do."""
 
     agent: str
@@ -41,7 +41,7 @@ class MachineRecord:
     """Whether an update has logged in to it, which comes before the claim."""
     first_login: Login | None = field(default=None, repr=False)
     """That of the first contact, which an interrupted update may have changed alone."""
-    claim: Claim | None = None
+    claim: ClaimRecord | None = None
     lost: bool = False
     """Whether its removal does nothing on the machine (`etcd_lost`)."""
     retained: bool = False

@@ -9,7 +9,7 @@ from etcd_component.etcd_api.auth import prefix_end
 from etcd_component.model import ROOT
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import Names
-from etcd_component.shared.access.permissions import Permission, covers, parse_permissions
+from etcd_component.shared.access.permissions import RangePermission, covers, parse_permissions
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """Calls a method of etcd's gateway as root: path and body, returns the answer."""
@@ -21,7 +21,7 @@ class UsersAndRoles:
 
     users: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """Role names by user."""
-    roles: Mapping[str, frozenset[Permission]] = field(default_factory=dict)
+    roles: Mapping[str, frozenset[RangePermission]] = field(default_factory=dict)
 
     def writers(self, prefix: str) -> list[str]:
         """Return the users that may write all keys below a prefix without the role root."""
@@ -42,7 +42,8 @@ def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
         {name: frozenset(roles) for name, roles in document["users"].items()},
         {
             name: frozenset(
-                Permission.of(entry[0], *model.Permission(*entry).span) for entry in permissions
+                RangePermission.of(entry[0], *model.Permission(*entry).span)
+                for entry in permissions
             )
             for name, permissions in document["roles"].items()
         },

@@ -38,7 +38,7 @@ from etcd_component.etcd_api.members import (
 )
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import access
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.collect.desired import DesiredCluster
@@ -50,7 +50,7 @@ _LOGIN_SECONDS = 6
 
 Dial = Callable[[str, int, float], socket.socket]
 """Connects to a host and port within so many seconds; raises Unreachable or OSError."""
-ReadScopes = Callable[[access.Call], Reading]
+ReadScopes = Callable[[access.Call], ScopesReading]
 """Reads Patroni's scopes with root's login, which then need not be repeated."""
 
 
@@ -69,7 +69,7 @@ class ClusterStatus:
     """Users and roles; None if no member answered."""
     memberships: Mapping[str, Membership] = field(default_factory=dict)
     """The answer of each member that was asked for its list, by client URL."""
-    readings: Mapping[str, Reading] = field(default_factory=dict)
+    readings: Mapping[str, ScopesReading] = field(default_factory=dict)
     """Each member that was asked for Patroni's scopes has them here, under its client URL."""
 
 

@@ -8,14 +8,16 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from etcd_component.shared.patroni.renewal import renewed
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 
 _PAUSE, _MOST_SECONDS = 1.0, 70.0
 _ELECTION_SECONDS = 5.0
 """A reading that fails is repeated for so long, because a member may just have left."""
 
 
-def awaited(read: Callable[[], Reading], before: Reading) -> tuple[Reading, set[str]]:
+def awaited(
+    read: Callable[[], ScopesReading], before: ScopesReading
+) -> tuple[ScopesReading, set[str]]:
     """Return the last reading, and the prefixes of the scopes whose leader was not seen to renew.
 
     Call it after the last change. It also waits for a leader that is gone, as it may come back.
@@ -42,7 +44,7 @@ def awaited(read: Callable[[], Reading], before: Reading) -> tuple[Reading, set[
     return last, {*waiting}
 
 
-def _confirmed(read: Callable[[], Reading]) -> Reading:
+def _confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
     end = time.monotonic() + _ELECTION_SECONDS
     while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
         time.sleep(_PAUSE)

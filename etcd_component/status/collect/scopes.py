@@ -17,7 +17,7 @@ from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
 from etcd_component.etcd_api.members import parse_alarms
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.patroni import reader, search
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import access, members, relay
@@ -33,7 +33,7 @@ def hints(cluster: DesiredCluster) -> set[str]:
     return {each.key for role in roles for each in role}
 
 
-def without_kubernetes(reading: Reading, cluster: DesiredCluster) -> Reading:
+def without_kubernetes(reading: ScopesReading, cluster: DesiredCluster) -> ScopesReading:
     """Drop the skip of a declared Kubernetes' keys, unless anything points to a Patroni."""
     if "kubernetes" not in cluster.client_kinds or cluster.patroni_clients or reading.scopes:
         return reading
@@ -52,11 +52,11 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
     def __exit__(self, *_: object) -> None:
         self._close()
 
-    def read(self, prefixes: Collection[str], *, leases: bool = True) -> Reading:
+    def read(self, prefixes: Collection[str], *, leases: bool = True) -> ScopesReading:
         """Read all scopes, with `prefixes` as hints. A failure becomes the reading's `error`."""
         session = self._session or _log_in(self._cluster, self._logins)
         if isinstance(session, str):
-            return Reading(error=session)
+            return ScopesReading(error=session)
         self._session = session
         reading = reader.read(session, prefixes, leases=leases)
         if reading.error or reading.is_stale:

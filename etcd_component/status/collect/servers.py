@@ -7,12 +7,12 @@ from etcd_component.model import Client, Login, resource_names
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.protocol.delivery import LOOK, Report, Request
+from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.state.clusters import clients
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect.visit import visit
 
-ServerReports = Mapping[str, Mapping[str, Report]]
+ServerReports = Mapping[str, Mapping[str, DeliveryReport]]
 """By client, and then by the address of the server."""
 
 
@@ -21,7 +21,7 @@ class HostedClient:
     """A client with `hosts`, and the request that compares a server with its declared files."""
 
     client: Client
-    request: Request
+    request: DeliveryRequest
 
 
 def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
@@ -48,8 +48,8 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
 
 def look(hosted: Iterable[HostedClient], *, tries_login: bool = True) -> ServerReports:
     """Ask all servers in parallel, with one login for all clients of a server."""
-    asked: dict[tuple[str, Login], list[Request]] = {}
-    found: dict[str, dict[str, Report]] = {}
+    asked: dict[tuple[str, Login], list[DeliveryRequest]] = {}
+    found: dict[str, dict[str, DeliveryReport]] = {}
     for each in hosted:
         found[each.client.name] = {}
         wanted = replace(each.request, tries_login=tries_login)

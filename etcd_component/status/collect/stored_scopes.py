@@ -6,7 +6,7 @@ from typing import Any
 
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import Login
 from etcd_component.ssh.errors import InspectionError
@@ -15,7 +15,7 @@ from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.facts import document_in
 
 
-def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> Reading | None:
+def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> ScopesReading | None:
     """Return the scopes of the member with the newest data; None if no node can read them."""
     if "kubernetes" in cluster.client_kinds and not cluster.patroni_clients:
         return None  # Its database is large, and has no other users.
@@ -29,7 +29,7 @@ def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> Reading | N
     newest = max(answers, key=lambda each: each["revision"], default=None)
     if newest is None:
         return None
-    return Reading(tuple(from_json(Scope, each) for each in newest["scopes"]), is_stale=True)
+    return ScopesReading(tuple(from_json(Scope, each) for each in newest["scopes"]), is_stale=True)
 
 
 def _ask(cluster: str, place: tuple[Login, str]) -> dict[str, Any]:

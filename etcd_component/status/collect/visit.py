@@ -12,8 +12,8 @@ from etcd_component.shared.protocol.delivery import (
     NOT_ROOT_STATUS,
     RELOAD,
     RELOAD_SECONDS,
-    Report,
-    Request,
+    DeliveryReport,
+    DeliveryRequest,
 )
 from etcd_component.shared.values.json_object import json_object
 from etcd_component.ssh import client
@@ -25,7 +25,7 @@ _SECONDS = {LOOK: 25, RELOAD: 60 + 2 * RELOAD_SECONDS}
 _WRITE_SECONDS = 60
 
 
-def visit(login: Login, requests: Sequence[Request]) -> list[Report]:
+def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
     """Return a report for each request, in order. A failure is in the reports, and not raised."""
     line, program = command_line.guest(sudo=login.sudo)
     stdin = program + json.dumps([asdict(request) for request in requests]).encode()
@@ -39,9 +39,9 @@ def visit(login: Login, requests: Sequence[Request]) -> list[Report]:
     else:
         for text in printed.splitlines():
             if reports := json_object(text).get("reports"):
-                return [from_json(Report, report) for report in reports]
+                return [from_json(DeliveryReport, report) for report in reports]
         # Only the first line is quoted. A forced command may echo its input, which has secrets.
         reason = failure_reason(login, status, complaint, printed.partition("\n")[0])
         if status == NOT_ROOT_STATUS:
             reason = NOT_ROOT
-    return [Report(request.client, reason, has_answered=False) for request in requests]
+    return [DeliveryReport(request.client, reason, has_answered=False) for request in requests]

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
-from etcd_component.shared.adoption.found import KEY, Found, Request
+from etcd_component.shared.adoption.found import KEY, Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.facts import document_in
@@ -30,7 +30,9 @@ class Inspection:
     """Their file names."""
 
 
-def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -> list[Inspection]:
+def inspect(
+    nodes: Sequence[Node], request: InspectionRequest, seconds: float = SECONDS
+) -> list[Inspection]:
     """Inspect all nodes at once; the results are in their order.
 
     The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.

@@ -4,8 +4,8 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Remedy, by_hand
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.patroni.scope import Scope, slot_name
 
 _SWITCH = "`etcd-cluster help move-patroni/switch-patroni`"
@@ -13,7 +13,7 @@ _BY_HAND = "`etcd-cluster help move-patroni/if-the-old-etcd-cannot-be-read`"
 
 
 @dataclass(frozen=True, slots=True)
-class Move:
+class ScopeMove:
     """What is known about one scope, or one group of Citus."""
 
     old: Sequence[Scope]
@@ -50,20 +50,22 @@ class Move:
         return self.expected == 0 and not (self.arrived or self.left)
 
 
-def obstacles(move: Move) -> list[Finding]:
+def obstacles(move: ScopeMove) -> list[MachineFinding]:
     """Why Patroni must not be resumed, the most urgent first."""
     if move.is_unused:
         return []
     if len({scope.system_id for scope in move.old if scope.servers} - {""}) > 1:
         problem = "different PostgreSQL clusters have this prefix in the old etcds"
-        return [Finding(problem, by_hand(Action.LOOK, f"check each by hand, as in {_BY_HAND}"))]
+        return [
+            MachineFinding(problem, by_hand(Action.LOOK, f"check each by hand, as in {_BY_HAND}"))
+        ]
     on_the_way = [*_left(move), *_absent(move)]
     # The pause and the client only matter for members that are still to come.
     preconditions = [*_pause(move), *_client(move)] if on_the_way else []
     return [*_primaries(move), *preconditions, *on_the_way, *_new_scope(move)]
 
 
-def summary(move: Move) -> str:
+def summary(move: ScopeMove) -> str:
     """The sentences for a scope without obstacles."""
     if move.is_unused:
         return "it is out of use, and has no member in either etcd."
@@ -74,11 +76,11 @@ def summary(move: Move) -> str:
     return text if move.new.is_paused else f"{text} It is not paused."
 
 
-def _primaries(move: Move) -> Iterator[Finding]:
+def _primaries(move: ScopeMove) -> Iterator[MachineFinding]:
     servers = (server for scope in (*move.old, move.new) for server in scope.servers)
     primaries = {server.name for server in servers if server.is_primary and server.is_running}
     if len(primaries) > 1:
-        yield Finding(
+        yield MachineFinding(
             f"SEVERAL PRIMARIES take writes: {_names(primaries)}",
             by_hand(
                 Action.OTHER,
@@ -88,9 +90,9 @@ def _primaries(move: Move) -> Iterator[Finding]:
         )
 
 
-def _pause(move: Move) -> Iterator[Finding]:
+def _pause(move: ScopeMove) -> Iterator[MachineFinding]:
     if any(scope.servers and not _is_paused(scope) for scope in move.old):
-        yield Finding(
+        yield MachineFinding(
             "it is not paused in the old etcd, where a replica is promoted once the primary leaves",
             by_hand(
                 Action.OTHER,
@@ -98,7 +100,7 @@ def _pause(move: Move) -> Iterator[Finding]:
             ),
         )
     if move.arrived and not _is_paused(move.new):
-        yield Finding(
+        yield MachineFinding(
             "the pause has not carried over to the new cluster",
             by_hand(
                 Action.OTHER,
@@ -106,7 +108,7 @@ def _pause(move: Move) -> Iterator[Finding]:
             ),
         )
     elif move.new.is_paused is False:
-        yield Finding(
+        yield MachineFinding(
             "the new cluster has its configuration without the pause, which ends the pause of each"
             " member that arrives",
             by_hand(
@@ -121,25 +123,25 @@ def _is_paused(scope: Scope) -> bool:
     return scope.is_paused is not False and all(server.is_paused for server in scope.servers)
 
 
-def _client(move: Move) -> Iterator[Finding]:
+def _client(move: ScopeMove) -> Iterator[MachineFinding]:
     if move.missing_client:
         fix = Remedy(
             "add one of the kind patroni with the prefix {prefix} to {clients}, and run {up}",
-            clients=Edit("etcd_clients", Change.SET),
+            clients=Edit("etcd_clients", EditKind.SET),
             up=UP,
             prefix=move.missing_client,
         )
-        yield Finding("the new cluster has no client for it", fix)
+        yield MachineFinding("the new cluster has no client for it", fix)
 
 
-def _left(move: Move) -> Iterator[Finding]:
+def _left(move: ScopeMove) -> Iterator[MachineFinding]:
     if staying := move.left - move.arrived:
-        yield Finding(
+        yield MachineFinding(
             f"only in the old etcd: {_names(staying)}", by_hand(Action.OTHER, f"follow {_SWITCH}")
         )
     if both := move.left & move.arrived:
         ttl = max(scope.ttl for scope in move.old)
-        yield Finding(
+        yield MachineFinding(
             f"in both etcds: {_names(both)}",
             by_hand(
                 Action.OTHER,
@@ -149,7 +151,7 @@ def _left(move: Move) -> Iterator[Finding]:
         )
 
 
-def _absent(move: Move) -> Iterator[Finding]:
+def _absent(move: ScopeMove) -> Iterator[MachineFinding]:
     seen, flag = len(move.arrived | move.left), f"--members {move.new.prefix}="
     start = by_hand(
         Action.LOOK, f"read Patroni's log on the missing servers, and start it as in {_SWITCH}"
@@ -158,28 +160,30 @@ def _absent(move: Move) -> Iterator[Finding]:
         if seen < move.expected:
             which = f" ({_names(move.absent)})" if move.absent else ""
             count = f"{move.expected - seen} of {move.expected} members"
-            yield Finding(f"in neither etcd: {count}{which}", start)
+            yield MachineFinding(f"in neither etcd: {count}{which}", start)
         elif seen > move.expected:
-            yield Finding(
+            yield MachineFinding(
                 f"it has {seen} members, not {move.expected}",
                 by_hand(Action.OTHER, f"correct {flag}NUMBER"),
             )
     elif not seen:
-        yield Finding("it has no member in either etcd", start + f"; if it is unused, add {flag}0")
+        yield MachineFinding(
+            "it has no member in either etcd", start + f"; if it is unused, add {flag}0"
+        )
     elif move.absent:
         fix = start + f"; if they are gone for good, add {flag}{seen}"
-        yield Finding(f"in neither etcd: {_names(move.absent)}", fix)
+        yield MachineFinding(f"in neither etcd: {_names(move.absent)}", fix)
     elif not all(scope.roster for scope in move.old):
-        yield Finding(
+        yield MachineFinding(
             "the old etcd has no list of its members, so a stopped Patroni would go unnoticed",
             by_hand(Action.OTHER, f"count its servers, and add {flag}NUMBER"),
         )
 
 
-def _new_scope(move: Move) -> Iterator[Finding]:
+def _new_scope(move: ScopeMove) -> Iterator[MachineFinding]:
     new = move.new
     if move.elsewhere:
-        yield Finding(
+        yield MachineFinding(
             f"its PostgreSQL appears under {_names(move.elsewhere)} in the new cluster",
             by_hand(
                 Action.OTHER,
@@ -190,7 +194,7 @@ def _new_scope(move: Move) -> Iterator[Finding]:
         return
     systems = {scope.system_id for scope in move.old} - {""}
     if systems and new.system_id not in {"", *systems}:
-        yield Finding(
+        yield MachineFinding(
             f"in the new cluster, these keys belong to another PostgreSQL ({new.system_id})",
             by_hand(
                 Action.OTHER,
@@ -200,14 +204,14 @@ def _new_scope(move: Move) -> Iterator[Finding]:
     leader = next((server for server in new.servers if server.name == new.leader), None)
     if all(scope.is_standby for scope in move.old):
         if new.is_paused is None:
-            yield Finding(
+            yield MachineFinding(
                 "it is a standby cluster, which does not write its configuration while paused",
                 by_hand(
                     Action.OTHER, "copy that as in `etcd-cluster help move-patroni/special-cases`"
                 ),
             )
     elif leader is None or not (leader.is_running and leader.is_primary):
-        yield Finding(
+        yield MachineFinding(
             "it has no leader in the new cluster, so a resume could promote a replica",
             by_hand(
                 Action.LOOK,
@@ -219,7 +223,7 @@ def _new_scope(move: Move) -> Iterator[Finding]:
             Action.LOOK,
             f"check again in {new.ttl} seconds, then read Patroni's log on {new.leader}",
         )
-        yield Finding("its leader has not yet written its configuration", fix)
+        yield MachineFinding("its leader has not yet written its configuration", fix)
 
 
 def _names(names: Iterable[str]) -> str:

@@ -7,9 +7,9 @@ from dataclasses import asdict, dataclass, field
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
-from etcd_component.shared.adoption.contents import KEY, Contents, Query, Store
+from etcd_component.shared.adoption.contents import KEY, ClusterKeys, Contents, Query
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.facts import document_in
@@ -18,7 +18,7 @@ from etcd_component.status.discovery.inspection import SECONDS
 
 
 @dataclass(frozen=True, slots=True)
-class Machine:
+class MachineAnswer:
     """The answer of a node."""
 
     node: Node
@@ -27,21 +27,21 @@ class Machine:
     """Why the node did not answer; empty if it did."""
 
 
-def read(nodes: Sequence[Node], query: Query) -> list[Machine]:
+def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
     """Ask all nodes at once; the results are in their order."""
     stdin = json.dumps(asdict(query)).encode()
 
-    def ask(node: Node) -> Machine:
+    def ask(node: Node) -> MachineAnswer:
         try:
             output = run_agent(node.login, ["contents"], SECONDS, stdin)
-            return Machine(node, from_json(Contents, document_in(output, KEY)))
+            return MachineAnswer(node, from_json(Contents, document_in(output, KEY)))
         except InspectionError as error:
-            return Machine(node, error=str(error))
+            return MachineAnswer(node, error=str(error))
 
     return for_each(ask, nodes)
 
 
-def scopes_in(stores: Iterable[Store]) -> list[Scope]:
+def scopes_in(stores: Iterable[ClusterKeys]) -> list[Scope]:
     """Each scope once for each cluster and API. Members may differ in the APIs that they serve."""
     found = {
         (scope.prefix, store.cluster_id, scope.api): scope
@@ -51,11 +51,11 @@ def scopes_in(stores: Iterable[Store]) -> list[Scope]:
     return [found[key] for key in sorted(found)]
 
 
-def unread(stores: Sequence[Store]) -> list[Finding]:
+def unread(stores: Sequence[ClusterKeys]) -> list[MachineFinding]:
     """Why there may be more scopes. One member that has read all keys speaks for its cluster."""
     complete = {store.cluster_id for store in stores if not store.error} - {0}
     findings = (
-        Finding(
+        MachineFinding(
             store.error,
             by_hand(
                 Action.OTHER,

@@ -13,7 +13,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.destroy.erased_members import Kept, Remains, data_recovery
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.found import ACCEPTED, Found
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.status.discovery.inspection import Inspection
 
 
@@ -26,7 +26,7 @@ class Uninstalled:
     """Those that had these members."""
     running: tuple[Found, ...]
     """The other members."""
-    finding: Finding
+    finding: MachineFinding
 
 
 def find(answers: Sequence[Inspection]) -> Iterator[Uninstalled]:
@@ -59,7 +59,7 @@ def _snapshot(answer: Inspection, member: Member) -> str:
     return max(own, default="")
 
 
-def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Finding:
+def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> MachineFinding:
     names = tuple(sorted(member.name for member in gone))
     # The recovery copies the data of the last one, so that must be one that was seen.
     seen = {each.name: each.data_dir for each in running}
@@ -74,11 +74,11 @@ def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Findin
         problem = f"a destroy or a reinstallation {found.loss}; a final snapshot is missing"
     # Logins are only tried while the cluster has a quorum.
     if not any(each.access.login == ACCEPTED or each.access.has_backup_login for each in running):
-        return Finding(problem, data_recovery(found))
+        return MachineFinding(problem, data_recovery(found))
     removals = (Command(f"etcdctl member remove {member.id:x}") for member in gone)
     fix = Remedy(
         "the others still serve, so run {remove}, and {adopt}",
         remove=join(" and ", (Remedy("{command}", command=each) for each in removals)),
         adopt=Manual(Action.OTHER, f"adopt the cluster without {join_words(names)}"),
     )
-    return Finding(problem, fix)
+    return MachineFinding(problem, fix)

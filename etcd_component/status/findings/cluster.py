@@ -8,9 +8,9 @@ from etcd_component.advice.remedy import (
     DEFRAG,
     UP,
     Action,
-    Change,
     Command,
     Edit,
+    EditKind,
     Manual,
     Remedy,
     by_hand,
@@ -133,7 +133,7 @@ def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
         return Remedy("run {up} for the higher quota, then run {defrag}", up=UP, defrag=DEFRAG)
     return Remedy(
         "data and history fill the quota: raise {quota}, run {up}, then run {defrag}",
-        quota=Edit("etcd_quota", Change.RAISE),
+        quota=Edit("etcd_quota", EditKind.RAISE),
         up=UP,
         defrag=DEFRAG,
     ).otherwise(f"or try `{DEFRAG.line} --compact`, which drops the history")

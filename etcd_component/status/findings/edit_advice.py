@@ -21,7 +21,7 @@ def _of_version(rows: tuple[Row, ...]) -> Remedy | None:
         running, wanted = row.observed.version, row.declared.version if row.declared else ""
         if not (wanted and version.is_change(running, wanted)):
             continue
-        change = version.Change(row.name, running, wanted, survey)
+        change = version.VersionChange(row.name, running, wanted, survey)
         found = version.skip_objection(change.begin, change.desired) or version.objection(change)
         if found:
             return Remedy("{problem}: {fix}", problem=found.problem, fix=found.fix)

@@ -25,7 +25,7 @@ from etcd_component.status.findings.zones import zone_findings
 from etcd_component.status.results import ClusterView, Finding
 
 
-class Stage(Enum):
+class FinderStage(Enum):
     """The stage decides when a function runs, and so which filters see its findings."""
 
     HEALTH = auto()
@@ -40,8 +40,8 @@ class Stage(Enum):
     """This stage runs last, so that no filter changes its advice."""
 
 
-FINDERS: Mapping[Stage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {
-    Stage.HEALTH: (
+FINDERS: Mapping[FinderStage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {
+    FinderStage.HEALTH: (
         adoption_findings,
         clock_findings,
         cluster_findings,
@@ -59,9 +59,9 @@ FINDERS: Mapping[Stage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] 
         limit_findings,
         probe_findings,
     ),
-    Stage.UNFORMED: (login_findings, mount_findings, bootstrap_findings),
-    Stage.RESTORE: (restore_findings,),
-    Stage.UNFINISHED: (unfinished_findings,),
-    Stage.SPLIT_BRAIN: (split_findings,),
+    FinderStage.UNFORMED: (login_findings, mount_findings, bootstrap_findings),
+    FinderStage.RESTORE: (restore_findings,),
+    FinderStage.UNFINISHED: (unfinished_findings,),
+    FinderStage.SPLIT_BRAIN: (split_findings,),
 }
 """Within a stage, the report keeps this order, except that it puts causes first."""

@@ -8,9 +8,9 @@ from etcd_component.advice.remedy import (
     DEFRAG,
     UP,
     Action,
-    Change,
     Command,
     Edit,
+    EditKind,
     Manual,
     Remedy,
 )
@@ -134,7 +134,7 @@ _RENEW = Remedy("{up} renews it", up=UP)
 _DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)
 _GROW = Remedy(
     "data and history fill it: raise {quota} and run {up}",
-    quota=Edit("etcd_quota", Change.RAISE),
+    quota=Edit("etcd_quota", EditKind.RAISE),
     up=UP,
 ).otherwise(
     Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))

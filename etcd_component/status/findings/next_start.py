@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.shared.diagnosis.finding_type import (
@@ -13,7 +13,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.members import next_start
-from etcd_component.shared.members.next_start import Obstacle, described
+from etcd_component.shared.members.next_start import StartObstacle, described
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Finding, Row
@@ -33,7 +33,7 @@ _RESTORE = Remedy(
     choose=Manual(
         Action.DECIDE, "make that backup the source of a restore (see `etcd-cluster help restore`)"
     ),
-    restore=Edit("etcd_restore", Change.SET),
+    restore=Edit("etcd_restore", EditKind.SET),
     up=UP,
 )
 
@@ -58,7 +58,7 @@ def start_findings(
 
 
 def _for_data(
-    row: Row, facts: Facts, rows: tuple[Row, ...], obstacles: Sequence[Obstacle]
+    row: Row, facts: Facts, rows: tuple[Row, ...], obstacles: Sequence[StartObstacle]
 ) -> Remedy:
     voters = [each for each in rows if each.observed.is_voter]
     if not any(each.observed.healthy for each in voters):

@@ -1,6 +1,6 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual, Remedy
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.diagnosis.finding_type import FindingType
@@ -16,7 +16,7 @@ _RESTORE = Remedy(
         "choose what to restore: a member that has its data, or a backup"
         " (see `etcd-cluster help restore`)",
     ),
-    restore=Edit("etcd_restore", Change.SET),
+    restore=Edit("etcd_restore", EditKind.SET),
     up=UP,
 )
 

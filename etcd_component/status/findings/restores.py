@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import NO_REMEDY, UP, Change, Command, Edit, Remedy
+from etcd_component.advice.remedy import NO_REMEDY, UP, Command, Edit, EditKind, Remedy
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.machine.paths import Paths
@@ -62,7 +62,7 @@ def _unfinished(observation: Observation) -> Finding:
     if is_all_seen and all(facts.restored < number for facts in nodes.values()):
         alternative = Remedy(
             "to go on with the former data instead, delete {restore} first",
-            restore=Edit("etcd_restore", Change.DELETE),
+            restore=Edit("etcd_restore", EditKind.DELETE),
             up=UP,
         )
     return Finding(UNFINISHED[Operation.RESTORE], problem, remedy, alternative=alternative)

@@ -7,9 +7,9 @@ from etcd_component.advice.remedy import (
     NO_REMEDY,
     UP,
     Action,
-    Change,
     Command,
     Edit,
+    EditKind,
     Manual,
     Remedy,
     by_hand,
@@ -40,7 +40,7 @@ UNFINISHED = {
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
 """These operations concern only some members."""
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
-_RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
+_RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", EditKind.REVERT))
 _ADOPT = Remedy(
     "to keep the cluster, {adopt}",
     adopt=Manual(
@@ -162,7 +162,7 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     rejoin = Remedy(
         "{keep}, then raise {rejoin} on the uninstalled hosts",
         keep=keep,
-        rejoin=Edit("etcd_rejoin", Change.RAISE),
+        rejoin=Edit("etcd_rejoin", EditKind.RAISE),
         up=UP,
     )
     return Finding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import groupby
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Change, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, capitalised, either, render
 from etcd_component.model.words import join_words
@@ -16,10 +16,10 @@ from etcd_component.status.collect.desired import DesiredCluster
 _Instruction = tuple[str, list[str]]
 """A sentence without its last sign, and the lines to copy, which are never wrapped."""
 _VERBS = {
-    Change.SET: "set",
-    Change.RAISE: "raise",
-    Change.DELETE: "delete",
-    Change.REVERT: "undo the change of",
+    EditKind.SET: "set",
+    EditKind.RAISE: "raise",
+    EditKind.DELETE: "delete",
+    EditKind.REVERT: "undo the change of",
 }
 _MAX_INLINE = 40
 """A longer command gets its own line."""
@@ -67,7 +67,7 @@ def host_line(edit: Edit, cluster: DesiredCluster) -> str:
 
 def _group(step: Step) -> object:
     """Neighbours with the same value are one instruction: edits, or one step on several nodes."""
-    if isinstance(step, Edit) and not isinstance(step.value, Change):
+    if isinstance(step, Edit) and not isinstance(step.value, EditKind):
         return Edit
     return replace(step, instance=""), bool(step.instance)
 
@@ -83,7 +83,7 @@ def _instruction(steps: Sequence[Step], cluster: DesiredCluster) -> _Instruction
             return f"run this as root on {nodes}", [step.line]
         is_long = len(step.line) > _MAX_INLINE
         return ("run this", [step.line]) if is_long else (f"run `{step.line}`", [])
-    if isinstance(step.value, Change):
+    if isinstance(step.value, EditKind):
         verb, where = _VERBS[step.value], nodes and f" for {nodes}"
         return Text(
             "{verb} {edit}{where} in the {inventory}", verb=verb, edit=step, where=where

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from itertools import compress
 from typing import Any
 
-from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Step
+from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import deprecated
@@ -340,8 +340,8 @@ def _zones_json(report: Report) -> dict[str, Any]:
 def _step_json(step: Step) -> dict[str, Any]:
     details: dict[str, Any]
     if isinstance(step, Edit):
-        change = step.value.value if isinstance(step.value, Change) else "set"
-        value = None if isinstance(step.value, Change) else step.value
+        change = step.value.value if isinstance(step.value, EditKind) else "set"
+        value = None if isinstance(step.value, EditKind) else step.value
         details = {"kind": "edit", "parameter": step.parameter, "change": change, "value": value}
     elif isinstance(step, Command):
         details = {"kind": "command", "line": step.line}

@@ -9,7 +9,7 @@ from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.patroni.discovery import discovery_seconds
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 
 _MOST = 8
 """A message names so many scopes, and counts the others."""
@@ -18,7 +18,7 @@ _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same prim
 
 
 def compared(
-    cluster: str, before: Reading, after: Reading, stopped: Collection[str]
+    cluster: str, before: ScopesReading, after: ScopesReading, stopped: Collection[str]
 ) -> tuple[str, bool]:
     """Return the closing words of an update, and whether they are a warning.
 
@@ -59,7 +59,7 @@ def unproven(cluster: str, reason: str) -> str:
     )
 
 
-def protection(plan: ClusterPlan, before: Reading, joined: float, now: float) -> str:
+def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: float) -> str:
     """Say from when Patroni knows the new voters; empty without any, or if it does already.
 
     They had joined at the time `joined`. Both times are of this machine, in seconds since 1970.
@@ -76,7 +76,7 @@ def protection(plan: ClusterPlan, before: Reading, joined: float, now: float) ->
     )
 
 
-def uncompared(plan: ClusterPlan, before: Reading) -> str:
+def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
     """Return the closing words of an update that saw no member of Patroni, but may concern one."""
     is_declared = any(each.kind == PATRONI for each in plan.cluster.settings.clients)
     may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
@@ -136,7 +136,7 @@ def _clusters_have(count: int) -> str:
     return f"{count} PostgreSQL {'cluster has' if count == 1 else 'clusters have'}"
 
 
-def destroyed(cluster: str, reading: Reading) -> str:
+def destroyed(cluster: str, reading: ScopesReading) -> str:
     """Say what the destroy of a cluster does to PostgreSQL; empty if no Patroni uses it."""
     names = live_names(reading.scopes)
     if not names:
@@ -153,7 +153,7 @@ def destroyed(cluster: str, reading: Reading) -> str:
     )
 
 
-def after_destroy(cluster: str, reading: Reading) -> str:
+def after_destroy(cluster: str, reading: ScopesReading) -> str:
     """Say what becomes of PostgreSQL now that a cluster is gone; empty if no Patroni used it."""
     live = [each for each in reading.scopes if each.is_live]
     fates: dict[str, list[str]] = {}

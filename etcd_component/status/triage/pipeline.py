@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
-from etcd_component.status.findings.finders import FINDERS, Stage
+from etcd_component.status.findings.finders import FINDERS, FinderStage
 from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.triage.explained_by_fault import (
     hide_by_failed_disks,
@@ -24,9 +24,9 @@ from etcd_component.status.triage.symptoms import causes_first, defer_to_split_b
 def findings_of(view: ClusterView) -> tuple[Finding, ...]:
     """Return the findings of a report in their order, each with advice that works now."""
     if view.cluster.missing:
-        view = _find(view, Stage.UNFORMED)
+        view = _find(view, FinderStage.UNFORMED)
     else:
-        view = _find(view, Stage.HEALTH)
+        view = _find(view, FinderStage.HEALTH)
         view = _filter(
             view,
             hide_by_lost_writes,
@@ -36,15 +36,15 @@ def findings_of(view: ClusterView) -> tuple[Finding, ...]:
             hide_by_pending_restarts,
             hide_by_restore,
         )
-        view = _find(view, Stage.RESTORE)
+        view = _find(view, FinderStage.RESTORE)
     if view.is_being_destroyed or not view.cluster.missing:
         view = _filter(view, hide_by_unfinished)
-        view = _find(view, Stage.UNFINISHED)
+        view = _find(view, FinderStage.UNFINISHED)
     view = _filter(view, causes_first, admitted, refusal_first, defer_to_split_brain)
-    return _find(view, Stage.SPLIT_BRAIN).findings
+    return _find(view, FinderStage.SPLIT_BRAIN).findings
 
 
-def _find(view: ClusterView, stage: Stage) -> ClusterView:
+def _find(view: ClusterView, stage: FinderStage) -> ClusterView:
     """Put the findings of a stage before those of the earlier stages, which they may explain."""
     found = (finding for finder in FINDERS[stage] for finding in finder(view))
     return replace(view, findings=(*found, *view.findings))

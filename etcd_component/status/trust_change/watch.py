@@ -30,7 +30,7 @@ _ROUNDS = 4
 _LONGEST_WAIT = 120
 
 
-class Watch:
+class TrustChangeWatch:
     """This class follows one change from member to member."""
 
     def __init__(self, members: Members, *, restarts: bool, proven: Collection[str] = ()) -> None:

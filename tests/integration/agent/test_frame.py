@@ -32,10 +32,10 @@ import os, signal, time
 from pathlib import Path
 from etcd_component.agent.runtime import frame
 from etcd_component.shared.io import output
-frame.Command.load = lambda self: function
+frame.Subcommand.load = lambda self: function
 def function(run):
 {statements}
-command = frame.Command("", "", locks=(), needs_root=False, claimed=False)
+command = frame.Subcommand("", "", locks=(), needs_root=False, claimed=False)
 node = frame.Program(
     "etcd-node", Path("/nonexistent"), "", {{"do": command}}, "", lambda run: "the last words"
 )
@@ -52,8 +52,8 @@ import concurrent.futures.thread, http.client, ssl  # once for all commands, as 
 from etcd_component.agent import commands
 from etcd_component.agent.runtime import frame
 os.geteuid = lambda: 0
-load, read = frame.Command.load, set()
-frame.Command.load = lambda self: load(self) and (lambda run: None)
+load, read = frame.Subcommand.load, set()
+frame.Subcommand.load = lambda self: load(self) and (lambda run: None)
 frame.locking.hold = lambda *_: read.update(sys.modules)
 all_commands = commands.NODE.commands.items()
 names = [name for name, command in all_commands if command.limit and command.locks]

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.model import Node
 from etcd_component.observe import machines
-from etcd_component.plan.observations import Machine
+from etcd_component.plan.observations import HostingMachine
 from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, key_format, probe, trial
 from etcd_component.ssh.login_settings import History
 from tests.ports import free_port
@@ -57,7 +57,7 @@ def wait(tmp_path, monkeypatch):
     monkeypatch.setattr(trial, "_SECONDS", NEVER)
 
     def ask(login, *events, is_new=True):
-        machine = Machine("etcd-1", Node(HOST, login), None, is_new)
+        machine = HostingMachine("etcd-1", Node(HOST, login), None, is_new)
         lines, stop, coming = [], threading.Event(), iter(events)
 
         def say(line):

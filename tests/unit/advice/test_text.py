@@ -4,7 +4,7 @@ import copy
 
 import pytest
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual, steps
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, steps
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, in_both, join, parameter, render
 
@@ -60,7 +60,7 @@ def test_the_names_of_the_user_stay_as_they_are(name):
 
 
 def test_a_remedy_keeps_its_steps_in_their_order_through_nested_texts():
-    start, edit = Manual(Action.START_MACHINE, "start etcd-2"), Edit("etcd_quota", Change.RAISE)
+    start, edit = Manual(Action.START_MACHINE, "start etcd-2"), Edit("etcd_quota", EditKind.RAISE)
     text = join(", ", [Text("{start}", start=start), Text("raise {edit}; {up}", edit=edit, up=UP)])
     assert render(text, Terms.ARGUMENTS) == "start etcd-2, raise `quota`; `pulumi up`"
     assert steps(text) == (start, edit, UP)

@@ -10,7 +10,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
 from etcd_component.agent.system.waits import Waits
-from etcd_component.shared.adoption.adoption_record import SWITCHED, SWITCHING, Adoption
+from etcd_component.shared.adoption.adoption_record import SWITCHED, SWITCHING, NodeAdoption
 from etcd_component.shared.machine import paths
 from tests.unit import running
 from tests.unit.agent.fake_cluster import VERSION
@@ -31,7 +31,7 @@ def adopted(joined):
         for name in ("server.crt", "server.key"):
             joined.write(directory / name, f"{name} in {directory.name}")
         joined.write(directory / "ca.crt", bundle)
-    record = Adoption(
+    record = NodeAdoption(
         "ab",
         SWITCHED,
         unit=FORMER,
@@ -51,7 +51,7 @@ def switched(machine, monkeypatch):
     """A member of cluster `ab` awaits its switch; the list gets an entry when that begins."""
     machine.configure()
     machine.write(machine.paths.staged_unit, "[Service]\n")
-    markers.note_adoption(machine.paths, Adoption("ab", SWITCHING, version="3.6.16"))
+    markers.note_adoption(machine.paths, NodeAdoption("ab", SWITCHING, version="3.6.16"))
     begun = []
     monkeypatch.setattr(software, "link_version", lambda *_: None)
     monkeypatch.setattr(switch, "_switch", lambda *given: begun.append(given))

@@ -6,11 +6,11 @@ import os
 from pathlib import Path
 from typing import Any
 
-from etcd_component.agent.decide.claiming import Held, Use
+from etcd_component.agent.decide.claiming import Held, MachineUse
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 
 MINE, OTHER = "mine", "other"
@@ -37,7 +37,7 @@ def subject(
     data: Path | str = "/data/etcd",
     *,
     claimed: claim_file.Claim | None = None,
-    holding: Use | Finding | None = None,
+    holding: MachineUse | MachineFinding | None = None,
     **options: Any,
 ) -> Subject:
     desired = OPTIONS.replace(data=str(data), **options)
@@ -49,5 +49,5 @@ def subject(
         Path(os.path.realpath(data)),
         claimed,
         Held("etcd", name, owner),
-        holding or Use.FREE,
+        holding or MachineUse.FREE,
     )

@@ -36,7 +36,7 @@ def events(machine, monkeypatch):
     """The locks that root takes on a claimed machine, and the commands that it gets to."""
     seen = []
     machine.write(machine.paths.claim, "owner=ours\nname=etcd-1\n")
-    monkeypatch.setattr(frame.Command, "load", lambda _: lambda run: seen.append(run.word))
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: lambda run: seen.append(run.word))
     monkeypatch.setattr(locking, "hold", lambda _, name, *rest: seen.append(f"lock {name}"))
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     return seen

@@ -10,7 +10,7 @@ from etcd_component.agent.member import data_check, installation_check, next_sta
 from etcd_component.agent.probes import network
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine import scratch
-from etcd_component.shared.members.next_start import DATA, Obstacle
+from etcd_component.shared.members.next_start import DATA, StartObstacle
 from tests.unit.agent.fake_cluster import etcd
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import joined, system
@@ -51,7 +51,7 @@ def no_start_check(monkeypatch):
 @pytest.fixture
 def doomed(no_start_check, monkeypatch):
     """The member has lost its WAL, if it runs. Returns the look at its data."""
-    look = Mock(return_value=[Obstacle(DATA, "its WAL is gone")])
+    look = Mock(return_value=[StartObstacle(DATA, "its WAL is gone")])
     monkeypatch.setattr(next_start, "_serving", no_start_check)
     monkeypatch.setattr(data_check, "look", look)
     monkeypatch.setattr(installation_check, "look", lambda *_: ())

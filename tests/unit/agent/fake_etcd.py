@@ -17,7 +17,8 @@ from etcd_component.shared.machine.paths import Paths
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.client import EtcdClient
+
 
 Answer = dict[str, Any]
 ROOT = '{"name": "root", "password": "desired"}\n{"name": "root", "password": "former"}\n'
@@ -71,7 +72,7 @@ def session(client: FakeClient, **waits: float) -> Session:
     """A session of root. All wait limits are 0 except those in `waits`."""
     names = ("login", "access", "members", "remove", "distrust", "leave")
     limits = {**dict.fromkeys(names, 0.0), **waits}
-    root_session = Session(cast("Client", client), Credentials(ROOT), Waits(**limits))
+    root_session = Session(cast("EtcdClient", client), Credentials(ROOT), Waits(**limits))
     root_session.endpoint = "https://one:2379"
     root_session.token = "token"
     return root_session

@@ -20,7 +20,7 @@ _Answer = TypeVar("_Answer")
 
 @dataclass
 class FakeMembers:
-    """Replaces `Client`."""
+    """Replaces `EtcdClient`."""
 
     lists: dict[str, tuple[Member, ...] | ApiError] = field(default_factory=dict)
     """The member list or error, by peer URL."""

@@ -21,10 +21,10 @@ FIRST_READS = {
 }
 """The observations with which a command begins."""
 READS_AFTER = {
-    "backup.run:Job.do": "a failed backup, during which an update may have begun",
+    "backup.run:BackupJob.do": "a failed backup, during which an update may have begun",
     "defrag.at_start:clean_up": "a restart",
     "defrag.at_start:restart": "the wait for its turn",
-    "defrag.job:Job.defragment": "the waits for the voters and at the gate",
+    "defrag.job:DefragJob.defragment": "the waits for the voters and at the gate",
     "fence.check:look": "each pause of the fence, and the answers of the peers",
     "install.binary:_link_if_down": "taking the lock",
     "install.hand_back:hand_back": "taking the lock",

@@ -16,7 +16,7 @@ from etcd_component.plan.observations import UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
 from etcd_component.shared.patroni.parser import scopes
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters, exports
@@ -61,7 +61,7 @@ def recording():
 @pytest.fixture
 def state(recording, monkeypatch):
     monkeypatch.setattr(dependent_units, "facts_of", lambda *_: None)
-    monkeypatch.setattr(destroy.scopes, "read", lambda _: Reading())
+    monkeypatch.setattr(destroy.scopes, "read", lambda _: ScopesReading())
     return state_of(recording, FOREIGN)
 
 
@@ -188,7 +188,7 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
 
 def test_destroy_names_the_live_scopes_in_its_question(state, capsys, monkeypatch):
     asked, found = [], tuple(scopes(keys("db-1") | keys(prefix="/service/former/")))
-    readings = {"etcd": Reading(found), "other": Reading(error="no answer")}
+    readings = {"etcd": ScopesReading(found), "other": ScopesReading(error="no answer")}
     monkeypatch.setattr(destroy, "pulumi", lambda *_, question, **__: asked.append(question))
     monkeypatch.setattr(logins, "problem", lambda login: "")
     monkeypatch.setattr(destroy.scopes, "read", lambda record: readings[record.name])
@@ -267,13 +267,13 @@ def test_preflight_asks_the_machines_of_the_state(state, monkeypatch, capsys):
 @pytest.mark.parametrize(
     ("reading", "status", "closing"),
     [
-        (Reading((scope(),)), 0, "PostgreSQL cluster main loses its primary"),
-        (Reading((scope(), scope("b"))), 0, "clusters main and b loses its primary"),
-        (Reading((scope(paused=True),)), 0, "only while it stays paused"),
-        (Reading((scope(is_failsafe=True),)), 0, "as soon as one member does not answer"),
-        (Reading(error="no answer"), 0, "not seen loses its primary (no answer)"),
-        (Reading((scope(),)), 1, "serves the running PostgreSQL cluster main"),
-        (Reading(), 0, ""),
+        (ScopesReading((scope(),)), 0, "PostgreSQL cluster main loses its primary"),
+        (ScopesReading((scope(), scope("b"))), 0, "clusters main and b loses its primary"),
+        (ScopesReading((scope(paused=True),)), 0, "only while it stays paused"),
+        (ScopesReading((scope(is_failsafe=True),)), 0, "as soon as one member does not answer"),
+        (ScopesReading(error="no answer"), 0, "not seen loses its primary (no answer)"),
+        (ScopesReading((scope(),)), 1, "serves the running PostgreSQL cluster main"),
+        (ScopesReading(), 0, ""),
     ],
 )
 def test_a_confirmed_destroy_warns_of_patroni_first_and_last(

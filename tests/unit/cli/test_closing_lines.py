@@ -6,7 +6,7 @@ from functools import partial
 import pulumi
 import pytest
 
-from etcd_component.cli.engine.report import Report
+from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
 from etcd_component.model import summary_mark
 from etcd_component.plan.patroni import demotions
@@ -21,7 +21,7 @@ NEW_ROOT = used(root_password=None, root_password_generation=2)
 @pytest.fixture
 def update(monkeypatch, capsys):
     """Give a function that returns what an update prints at once, and what at its end."""
-    report = Report(Progress(""), set(), is_preview=False)
+    report = ProgressReport(Progress(""), set(), is_preview=False)
 
     def send(severity, message):
         event = {"severity": severity, "message": message}

@@ -10,8 +10,8 @@ import pytest
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
-from etcd_component.cli.engine.process import Ending
-from etcd_component.cli.engine.report import Report
+from etcd_component.cli.engine.process import PulumiEnding
+from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
@@ -35,7 +35,7 @@ def step(urn, op="update", old=None, new=None, event="resourcePreEvent"):
 @pytest.fixture
 def printed(capsys):
     def of(*events, status=0, is_preview=True, diff=False):
-        report = Report(progress.Progress(""), set(), is_preview=is_preview)
+        report = ProgressReport(progress.Progress(""), set(), is_preview=is_preview)
         for event in events:
             report.read_event(event if isinstance(event, str) else json.dumps(event))
         report.conclude(status, with_diff=diff)
@@ -125,7 +125,7 @@ def test_an_update_repeats_only_what_is_left_of_a_warning_of_its_preview(capsys)
     previewed = set()
     for is_preview, text in (True, "restore\n pause\n resume"), (False, "restore\n resume"):
         capsys.readouterr()
-        report = Report(progress.Progress(""), previewed, is_preview=is_preview)
+        report = ProgressReport(progress.Progress(""), previewed, is_preview=is_preview)
         report.read_event(json.dumps(said(text, "warning")))
         report.conclude(0, with_diff=False)
     assert capsys.readouterr().out == "\nResources: none.\n\nwarning: restore\n resume\n"
@@ -206,7 +206,7 @@ def test_nothing_else_is_swallowed(printed, event, text):
 
 @pytest.fixture
 def engine(monkeypatch):
-    engine = SimpleNamespace(calls=[], ending=Ending(0), agrees=True)
+    engine = SimpleNamespace(calls=[], ending=PulumiEnding(0), agrees=True)
 
     def start(words, *_):
         engine.calls.append(" ".join(words).replace(" --stack prod", ""))
@@ -233,13 +233,13 @@ def test_nothing_changes_unless_the_preview_is_complete_and_confirmed(engine, co
     engine.agrees = False
     with pytest.raises(ReportedError, match="no changes"):
         run.pulumi(command, "prod")
-    engine.ending = Ending(0, was_interrupted=True)
+    engine.ending = PulumiEnding(0, was_interrupted=True)
     with pytest.raises(ReportedError, match="no changes"):
         run.pulumi(command, "prod", yes=True)
-    engine.ending = Ending(7)
+    engine.ending = PulumiEnding(7)
     assert run.pulumi(command, "prod", yes=True) == 7
     monkeypatch.setattr(run, "_is_interactive", lambda: False)
-    engine.agrees, engine.ending = True, Ending(0)
+    engine.agrees, engine.ending = True, PulumiEnding(0)
     run.pulumi(command, "prod")
     assert not any("--yes" in call for call in engine.calls)
 
@@ -330,7 +330,7 @@ def test_pulumi_asks_for_a_passphrase_that_no_file_can_hold(engine, monkeypatch)
 
 def test_an_advised_destroy_names_the_stack_because_another_may_be_selected(capsys):
     error = "You must run with the `--run-program` flag to use delete hooks during destroy"
-    report = Report(progress.Progress(""), set(), is_preview=True, stack="acme/test")
+    report = ProgressReport(progress.Progress(""), set(), is_preview=True, stack="acme/test")
     report.read_event(json.dumps(said(error, "error")))
     report.conclude(1, with_diff=False)
     shown = " ".join(capsys.readouterr().out.split())

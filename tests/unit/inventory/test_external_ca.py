@@ -78,7 +78,7 @@ class Ca:
         return unlocked(self.key)
 
 
-def examine(ca: Ca, cert: str | None = None, *, signs: bool = True) -> external_ca.Result:
+def examine(ca: Ca, cert: str | None = None, *, signs: bool = True) -> external_ca.CaCheckResult:
     return external_ca.examine(cert or ca.pem, ca.key_pem if signs else None, *SUBJECT)
 
 
@@ -119,7 +119,7 @@ def problem(ca: Ca, cert: str | None = None) -> str:
     ids=lambda ca: str(ca.name.rfc4514_string()),
 )
 def test_a_valid_ca_is_accepted_unchanged(ca: Ca) -> None:
-    assert examine(ca) == external_ca.Result(ca.pem)
+    assert examine(ca) == external_ca.CaCheckResult(ca.pem)
 
 
 # An RSA key takes long to generate, and every process would do so while it collects the tests.
@@ -127,7 +127,7 @@ def test_a_valid_ca_is_accepted_unchanged(ca: Ca) -> None:
 def test_an_rsa_key_needs_2048_bits(bits: int, is_supported: bool) -> None:
     ca = Ca("RSA", key=rsa.generate_private_key(public_exponent=65537, key_size=bits))
     if is_supported:
-        assert examine(ca) == external_ca.Result(ca.pem)
+        assert examine(ca) == external_ca.CaCheckResult(ca.pem)
     else:
         assert "a key type or size that etcd does not support" in problem(ca)
 
@@ -230,8 +230,10 @@ def test_a_chain_is_ordered_from_the_signer_to_the_root() -> None:
     middle = Ca("middle", issuer=root, path_length=1)
     lowest = Ca("lowest", issuer=middle, path_length=0)
     in_order = lowest.pem + middle.pem + root.pem
-    assert examine(lowest, in_order) == external_ca.Result(in_order)
-    assert examine(lowest, root.pem + middle.pem + lowest.pem) == external_ca.Result(in_order)
+    assert examine(lowest, in_order) == external_ca.CaCheckResult(in_order)
+    assert examine(lowest, root.pem + middle.pem + lowest.pem) == external_ca.CaCheckResult(
+        in_order
+    )
 
 
 def test_constraints_of_all_cas_in_a_chain_apply() -> None:

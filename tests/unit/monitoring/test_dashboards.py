@@ -19,7 +19,7 @@ from grafana_foundation_sdk.models.dashboard import Dashboard
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.dashboards import boards
 from etcd_component.monitoring.dashboards.grafana import grafana
-from etcd_component.monitoring.dashboards.shape import SELECTOR, Colour, Kind, Needs, Panel
+from etcd_component.monitoring.dashboards.shape import SELECTOR, Colour, Needs, Panel, PanelKind
 from etcd_component.monitoring.dashboards.vmui import vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
@@ -158,7 +158,7 @@ def test_panels_with_node_metrics_declare_that_they_need_the_exporter() -> None:
             any(name in query.expr for name in ("etcd_node_", *derived)) for query in panel.queries
         ]
         # A table shows its other columns without the exporter.
-        is_needed = all(of_nodes) if panel.kind is Kind.TABLE else any(of_nodes)
+        is_needed = all(of_nodes) if panel.kind is PanelKind.TABLE else any(of_nodes)
         assert (panel.needs is Needs.EXPORTER) is is_needed, panel.title
 
 
@@ -220,7 +220,7 @@ def test_a_timeline_of_grafana_takes_texts_and_colours_from_its_mappings(title, 
 
 
 def test_no_named_state_is_green_at_0():
-    named = [panel for panel in panels() if panel.kind is not Kind.TABLE]
+    named = [panel for panel in panels() if panel.kind is not PanelKind.TABLE]
     named = [panel for panel in named if any(query.value_names for query in panel.queries)]
     assert named
     assert [panel.title for panel in named if panel.colours.of(0) is Colour.OK] == []

@@ -39,7 +39,7 @@ def previous():
 def update(previous, monkeypatch):
     """Review the renumbering, given the machine's answer; returns the warnings."""
     warnings = []
-    monkeypatch.setattr(run, "current", lambda: run.Run(previous))
+    monkeypatch.setattr(run, "current", lambda: run.EngineRun(previous))
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(phases.UpdateReview, "_ask_machines", lambda _, plan: plan)

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.observe import last_sound_data
-from etcd_component.plan.checks import Stage, checked
-from etcd_component.shared.members.next_start import DATA, MACHINE, Obstacle
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.shared.members.next_start import DATA, MACHINE, StartObstacle
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
 from etcd_component.status.collect import nodes
@@ -16,8 +16,8 @@ from tests.unit.plans import stack_plan_of
 from tests.unit.recording import cluster, recorded
 
 SOUND = Facts(stage="joined", owner="us", program="")
-DAMAGED = replace(SOUND, start_obstacles=(Obstacle(DATA, "its WAL is gone"),))
-LOCKED = replace(SOUND, start_obstacles=(Obstacle(MACHINE, "it may not write"),))
+DAMAGED = replace(SOUND, start_obstacles=(StartObstacle(DATA, "its WAL is gone"),))
+LOCKED = replace(SOUND, start_obstacles=(StartObstacle(MACHINE, "it may not write"),))
 FIRST, *_, NEW = cluster(4).instances
 
 
@@ -43,5 +43,5 @@ def previous():
 def test_only_the_last_sound_members_must_stay(monkeypatch, previous, model, answers, kept):
     hosts = [each.node.login.host for each in cluster(3).instances]
     monkeypatch.setattr(nodes, "inspect", lambda *args, **_: answers[hosts.index(args[2].host)])
-    plan = checked(last_sound_data.observed(stack_plan_of(previous, model)), Stage.DELETIONS)
+    plan = checked(last_sound_data.observed(stack_plan_of(previous, model)), CheckStage.DELETIONS)
     assert "".join(map(str, plan.refusals)).partition(" cannot leave")[0] == kept

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import resource_types
 from etcd_component.observe import machines
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.resources.engine import rerun_triggers
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.decoding.stack import from_export
@@ -45,7 +45,7 @@ def judged(previous, model, *answers, is_preview=False):
     plan = in_run(stack_plan_of(previous, model), is_preview=is_preview)
     asked = zip(machines.to_ask(plan), answers, strict=False)
     answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
-    return checked(having_seen(plan, machines=answered), Stage.MACHINES)
+    return checked(having_seen(plan, machines=answered), CheckStage.MACHINES)
 
 
 def assert_says(messages, expected):
@@ -67,7 +67,7 @@ def assert_says(messages, expected):
     ],
 )
 def test_a_preview_foresees_replacements(previous, model, warning, error):
-    found = checked(stack_plan_of(previous, model), Stage.EDIT)
+    found = checked(stack_plan_of(previous, model), CheckStage.EDIT)
     assert_says(found.warnings, warning)
     assert_says(found.refusals, error)
 

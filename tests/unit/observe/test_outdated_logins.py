@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe import logins, outdated_logins
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.values import login_of
@@ -44,7 +44,7 @@ def refusal(exported, model, clusters=None):
         own = tuple(replace(model, name=name) for name in clusters)
         plan = replace(plan, configuration=replace(plan.configuration, clusters=own))
     plan = having_seen(plan, outdated_logins=outdated_logins.of_deletions(plan))
-    return next(map(str, checked(plan, Stage.DELETIONS).refusals), "")
+    return next(map(str, checked(plan, CheckStage.DELETIONS).refusals), "")
 
 
 def test_a_deleted_line_names_relogin_and_passes_after_it(change):

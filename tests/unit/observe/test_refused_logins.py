@@ -9,9 +9,9 @@ import pytest
 
 from etcd_component.inventory import Configuration
 from etcd_component.observe import logins, refused_logins
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import OutdatedLogin
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation, phases
 from etcd_component.ssh import client
@@ -40,7 +40,7 @@ def edited(seq, **values):
 def outcome(model, previous, *, may_refuse=True):
     plan = in_run(stack_plan_of(previous, model), needs_all_steps=may_refuse)
     plan = having_seen(plan, refused_logins=refused_logins.observed(plan, ["etcd-1"]))
-    found = checked(plan, Stage.LOGINS)
+    found = checked(plan, CheckStage.LOGINS)
     return "error" * len(found.refusals) + "warning" * len(found.warnings)
 
 
@@ -49,7 +49,7 @@ def of_deletions(previous, login):
     (first,) = cluster(1).instances
     model = replace(cluster(1), instances=(replace(first, node=replace(first.node, login=login)),))
     plan = observation.deletions(stack_plan_of(previous, model))
-    (refusal,) = checked(plan, Stage.DELETIONS).refusals
+    (refusal,) = checked(plan, CheckStage.DELETIONS).refusals
     return str(refusal)
 
 
@@ -107,7 +107,7 @@ def test_a_deletion_that_would_fail_lets_a_cure_run_first(
     monkeypatch, previous, model, is_preview, is_whole, only_warns
 ):
     line = Mock(is_whole_update=is_whole, is_on=lambda _: False, replaced=())
-    run = Run(previous, invoked=Mock(line=line))
+    run = EngineRun(previous, invoked=Mock(line=line))
     monkeypatch.setattr(phases.run, "current", lambda: run)
     monkeypatch.setattr(phases.sdk, "show_errors_once", Mock())
     monkeypatch.setattr(display, "warn", warn := Mock())

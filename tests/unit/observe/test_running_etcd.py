@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.observe import running_etcd
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.resources.review import observation
 from etcd_component.state import last_update
 from etcd_component.status.discovery.inspection import Inspection
@@ -44,6 +44,6 @@ def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
     plan = observation.other_etcd(
         in_run(stack_plan_of(FIRST, declared(**variables)), is_preview=True)
     )
-    warning = "".join(map(str, checked(plan, Stage.OBSERVED).warnings))
+    warning = "".join(map(str, checked(plan, CheckStage.OBSERVED).warnings))
     assert (len(asked), bool(warning)) == (logins, warns)
     assert ("`etcd-cluster inspect 10.0.0.1 10.0.0.2 10.0.0.3`" in warning) == warns

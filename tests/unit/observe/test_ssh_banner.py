@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe import ssh_banner
 from etcd_component.observe.ssh_banner import silent_ports
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from tests.listeners import stop_listening
 from tests.unit.checking import having_seen
 from tests.unit.plans import stack_plan_of
@@ -68,7 +68,7 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Iterator[Serve]:
 
 def refusals(configuration):
     plan = having_seen(stack_plan_of(None), silent_ports=silent_ports(configuration))
-    return map(str, checked(plan, Stage.CONNECTIONS).refusals)
+    return map(str, checked(plan, CheckStage.CONNECTIONS).refusals)
 
 
 def plan_for(ports: list[int], bastion: int | None = None, *, lost: bool = False) -> Configuration:

@@ -14,7 +14,7 @@ from etcd_component.plan.machines import connections
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review import observation
 from etcd_component.ssh import Login, client
 from tests.unit.checking import in_run
@@ -36,7 +36,7 @@ from tests.unit.recording import cluster, recorded
 )
 def test_only_a_failed_trial_of_sftp_counts(monkeypatch, greeting, sftp, trial, fault):
     seen = json.dumps({"home": "", "sftp": sftp, "source": "~/.bashrc"})
-    monkeypatch.setattr(client, "session", lambda *_: client.Session(0, seen, "", greeting))
+    monkeypatch.setattr(client, "session", lambda *_: client.SshSession(0, seen, "", greeting))
     monkeypatch.setattr(client, "try_sftp", lambda *_: trial)
     found = connections.of_upload(uploads.trial(uploads.Upload(Login("node", 22, "root"), 1)))
     assert [fault in str(each) for each in found] == [True] * bool(fault)
@@ -59,7 +59,7 @@ def test_a_running_member_is_checked_only_before_an_upload(monkeypatch):
 
 def test_the_update_is_refused_before_any_step(monkeypatch):
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    monkeypatch.setattr(run, "current", Run)
+    monkeypatch.setattr(run, "current", EngineRun)
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
@@ -72,5 +72,5 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
 @pytest.mark.parametrize(("is_preview", "count"), [(False, 1), (True, 0)])
 def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
     monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
-    plan = stack_plan_of(Run().previous, monitor=Monitor(cluster(1).instances[0].node))
+    plan = stack_plan_of(EngineRun().previous, monitor=Monitor(cluster(1).instances[0].node))
     assert len(uploads.observed(in_run(plan, is_preview=is_preview))) == count

@@ -9,7 +9,7 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
-from etcd_component.plan.checks import CHECKS, PREFLIGHT, Stage, checked
+from etcd_component.plan.checks import CHECKS, PREFLIGHT, CheckStage, checked
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import Problem
 from tests.unit.plans import stack_plan_of
@@ -30,13 +30,13 @@ MAY_RAISE = {
     "restore_source.locate": "cannot complete the restore without its backup",
 }
 OBSERVED_BEFORE = {
-    Stage.MACHINES: {"machines"},
-    Stage.ABSENT: {"beside_absent"},
-    Stage.UNDO_DESTROY: {"outdated_logins"},
-    Stage.CONNECTIONS: {"silent_ports", "uploads"},
-    Stage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
-    Stage.DELETIONS: {"damaged_data", "sound_data"},
-    Stage.LOGINS: {"refused_logins"},
+    CheckStage.MACHINES: {"machines"},
+    CheckStage.ABSENT: {"beside_absent"},
+    CheckStage.UNDO_DESTROY: {"outdated_logins"},
+    CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
+    CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
+    CheckStage.DELETIONS: {"damaged_data", "sound_data"},
+    CheckStage.LOGINS: {"refused_logins"},
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
 LOST = Edit("etcd_lost", True)
@@ -160,7 +160,7 @@ def test_no_check_drops_the_problems_of_another():
 
 
 def test_each_function_of_the_plan_has_a_caller():
-    """This finds an unlisted check that yields a text or a `Finding` instead of a `Problem`."""
+    """This finds an unlisted check that yields a text or a finding instead of a `Problem`."""
     defined = definitions(sources())
     own = {name for name in defined if name.startswith("etcd_component.plan.")}
     functions = {name for name in own if isinstance(defined[name][0], ast.FunctionDef)}
@@ -171,10 +171,10 @@ def test_each_function_of_the_plan_has_a_caller():
 def test_no_check_reads_an_observation_that_is_made_after_its_stage():
     defined = definitions(sources())
     node, names = defined[LIST]
-    assert [*map(ast.unparse, node.value.keys)] == [*map(str, Stage)], "list each stage once"
+    assert [*map(ast.unparse, node.value.keys)] == [*map(str, CheckStage)], "list each stage once"
     later = set().union(*OBSERVED_BEFORE.values())
     assert later <= {each.name for each in fields(Observations)}
-    for stage, entries in zip(Stage, node.value.values, strict=True):
+    for stage, entries in zip(CheckStage, node.value.values, strict=True):
         later -= OBSERVED_BEFORE.get(stage, set())
         early = {
             (short(name), each.attr)
@@ -200,14 +200,14 @@ def test_no_other_code_refuses_an_update_with_a_configuration_error():
 
 def test_a_review_names_every_stage():
     review = sources()[Review.__module__.partition(".")[2].replace(".", "/") + ".py"]
-    assert [*CHECKS] == [*Stage]
-    assert {*references(review, {"Stage": "Stage"})} >= {*map(str, Stage)}
+    assert [*CHECKS] == [*CheckStage]
+    assert {*references(review, {"CheckStage": "CheckStage"})} >= {*map(str, CheckStage)}
 
 
 def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
-    monkeypatch.setitem(CHECKS, Stage.PRECONDITION, [lambda _: [WARNING]])
-    monkeypatch.setitem(CHECKS, Stage.EDIT, [lambda _: [REFUSAL]])
-    monkeypatch.setitem(CHECKS, Stage.PREDICTION, [lambda _: pytest.fail("it ran")])
+    monkeypatch.setitem(CHECKS, CheckStage.PRECONDITION, [lambda _: [WARNING]])
+    monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
+    monkeypatch.setitem(CHECKS, CheckStage.PREDICTION, [lambda _: pytest.fail("it ran")])
     plan = checked(stack_plan_of(None, cluster(1)), *PREFLIGHT)
     assert (plan.refusals, plan.warnings) == ((REFUSAL,), (WARNING,))
 
@@ -215,7 +215,7 @@ def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
 @pytest.mark.parametrize("is_preview", [True, False])
 def test_an_entry_refuses_with_its_remedy_as_the_fix(monkeypatch, is_preview):
     monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
-    monkeypatch.setitem(CHECKS, Stage.EDIT, [lambda _: [REFUSAL]])
+    monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
     with pytest.raises(InvalidInventory) as raised:
         Review(Configuration((cluster(1),), ()))
     (error,) = raised.value.errors

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
-from etcd_component.plan.checks import Stage
+from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.members.learners import no_room_to_join
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
@@ -33,7 +33,7 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
 
 
 def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
-    return [str(error) for error in refused(before, desired, stage=Stage.PREDICTION)]
+    return [str(error) for error in refused(before, desired, stage=CheckStage.PREDICTION)]
 
 
 SKIPPED = (

@@ -11,10 +11,10 @@ from etcd_component.advice.remedy import Edit, steps
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter, _up_to_date
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
@@ -58,7 +58,7 @@ def restoring(monkeypatch, tmp_path):
         model = cluster(3, backup=Backup(), restore=wanted)
         model, behind = with_progress(plan_of(older(), model), tmp_path)
         plan = having_seen(stack_plan_of(older(), model), not_restored=behind)
-        Reporter(Run()).problems(checked(plan, Stage.OBSERVED), Stage.OBSERVED)
+        Reporter(EngineRun()).problems(checked(plan, CheckStage.OBSERVED), CheckStage.OBSERVED)
         return model
 
     return ask

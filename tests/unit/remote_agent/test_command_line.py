@@ -90,7 +90,7 @@ def _logging(stdout: str, *before: str) -> object:
     """The new input `logging` of a Command, by its last output and its last `logging`."""
     inputs = {"create": "etcd-node claim", **({"logging": before[0]} if before else {})}
     previous = last_update.LastUpdate(
-        commands={"etcd-1-node": last_update.Command("etcd-1-node", inputs, stdout)}
+        commands={"etcd-1-node": last_update.RecordedCommand("etcd-1-node", inputs, stdout)}
     )
     return recorded(cluster(1), before=previous).command("etcd-1-node").inputs.get("logging")
 

@@ -15,7 +15,7 @@ from tests.unit.recording import cluster, record
 
 def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):
     with_start_file(monkeypatch, "printf Ahoy")
-    assert client.session(NODE, "echo {}", b"", 60) == client.Session(0, "{}\n", "", "Ahoy")
+    assert client.session(NODE, "echo {}", b"", 60) == client.SshSession(0, "{}\n", "", "Ahoy")
 
 
 @pytest.mark.parametrize(("before", "is_lost"), [("", True), ("exit 255", False)])

@@ -10,8 +10,13 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.diagnosis.rejections import LOGIN, Rejection
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
-from etcd_component.shared.protocol.delivery import LOOK, Program, Report, Settings
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.protocol.delivery import (
+    LOOK,
+    ClientProgram,
+    DeliveryReport,
+    FoundSettings,
+)
 from etcd_component.shared.values.times import DAY
 from etcd_component.state.records.handover import Handover, Handovers
 from etcd_component.status.analysis import analyze
@@ -26,8 +31,8 @@ from tests.unit.status.observations import off, plain_certificates, with_facts
 __all__ = ["plain_certificates"]
 
 ADDRESS, PREFIX, FILE = "10.10.20.10", "/pg/main/", "/etc/patroni/patroni.yml"
-GOOD = Settings("pg", certificate=sample_ca.generate()[0], login_works=True)
-PATRONI = Program(
+GOOD = FoundSettings("pg", certificate=sample_ca.generate()[0], login_works=True)
+PATRONI = ClientProgram(
     "patroni.service", True, FILE, GOOD, has_loaded_login=True, name="db-1", prefix=PREFIX
 )
 MAIN = Scope(PREFIX, name="main", servers=(Server("db-1", hosts=(ADDRESS,)),))
@@ -44,7 +49,7 @@ def hosted(name):
 def server(*differs, outdated=(), login=(), **program):
     settings = replace(GOOD, differs=differs, **dict(login))
     programs = (replace(PATRONI, settings=settings, **program),)
-    return Report("pg", settings=GOOD, programs=programs, outdated=outdated)
+    return DeliveryReport("pg", settings=GOOD, programs=programs, outdated=outdated)
 
 
 @pytest.fixture
@@ -55,7 +60,7 @@ def seen(well):
 
 def report(seen, answer, scope=MAIN, **reading):
     seen = replace(seen, servers={"pg": {ADDRESS: answer}} if answer else {})
-    return with_clients(analyze(seen), seen, Reading((scope,), **reading), "prod")
+    return with_clients(analyze(seen), seen, ScopesReading((scope,), **reading), "prod")
 
 
 def found(report):
@@ -67,7 +72,7 @@ def found(report):
     ("answer", "keys"),
     [
         (server(), ""),
-        (Report("pg", "timed out", has_answered=False), "server-no-answer"),
+        (DeliveryReport("pg", "timed out", has_answered=False), "server-no-answer"),
         (server(outdated=(FILE,)), "server-files"),
         (server("endpoints", outdated=(FILE,)), "server-files"),
         (server("password", outdated=(FILE,), login=REFUSED), "server-login server-files"),
@@ -132,7 +137,7 @@ def test_every_key_of_the_json_is_documented(seen):
 
 def test_a_rejected_login_is_cured_by_an_update(seen):
     seen = with_facts(seen, 1, rejections=(Rejection(kind=LOGIN, client="pg", detail="", age=1),))
-    result = with_postgres(analyze(seen), seen, Reading(), "prod")
+    result = with_postgres(analyze(seen), seen, ScopesReading(), "prod")
     assert result.postgres.fix[0].line == "pulumi up --stack prod"
 
 
@@ -141,8 +146,10 @@ def test_a_server_gets_one_login_for_all_its_clients(monkeypatch):
 
     def visit(login, requests):
         visits.append(login.host)
-        return [Report(each.client) for each in requests]
+        return [DeliveryReport(each.client) for each in requests]
 
     monkeypatch.setattr(servers, "visit", visit)
-    assert servers.look(map(hosted, "ab")) == {name: {ADDRESS: Report(name)} for name in "ab"}
+    assert servers.look(map(hosted, "ab")) == {
+        name: {ADDRESS: DeliveryReport(name)} for name in "ab"
+    }
     assert visits == [ADDRESS]

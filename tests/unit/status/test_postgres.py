@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.cli.commands import status as command
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.diagnosis.rejections import HANDSHAKE, LOGIN, PERMISSION, Rejection
 from etcd_component.shared.members.sides import Side
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.output import formats
@@ -43,14 +43,14 @@ def led_by(**fields):
 @pytest.fixture
 def seen(well):
     """The cluster declares a client for the scope main, and another user."""
-    rights = frozenset({Permission("readwrite", "/pg/main/", "/pg/main0")})
+    rights = frozenset({RangePermission("readwrite", "/pg/main/", "/pg/main0")})
     access = UsersAndRoles({"pg": frozenset({"pg"}), "app": frozenset()}, {"pg": rights})
     cluster = replace(well.cluster, access=access, patroni_clients={"pg": "/pg/main/"})
     return replace(well, cluster=cluster)
 
 
 def report(seen, *scopes, **reading):
-    return with_postgres(analyze(seen), seen, Reading(scopes, **reading), "prod")
+    return with_postgres(analyze(seen), seen, ScopesReading(scopes, **reading), "prod")
 
 
 def found(report):
@@ -226,10 +226,10 @@ def test_under_nospace_the_fix_is_that_of_etcd(seen):
 
 def test_a_split_brain_shows_the_leader_of_each_side(seen):
     scopes = (MAIN, replace(MAIN, leader="db-2"), GONE)
-    readings = {url: Reading((each,)) for url, each in zip(seen.members, scopes, strict=True)}
+    readings = {url: ScopesReading((each,)) for url, each in zip(seen.members, scopes, strict=True)}
     seen = replace(seen, status=replace(seen.status, readings=readings))
     split = replace(analyze(seen), sides=(Side, Side))
-    (finding,) = with_postgres(split, seen, Reading((MAIN,)), "prod").postgres.findings
+    (finding,) = with_postgres(split, seen, ScopesReading((MAIN,)), "prod").postgres.findings
     assert "db-1 on etcd-1, db-2 on etcd-2, none on etcd-3" in finding.message
 
 

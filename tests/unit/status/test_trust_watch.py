@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.shared.diagnosis.rejections import HANDSHAKE, NO_VERSION, REVOKED, Rejection
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.clients import DIVERT, LOOK, RECONNECT, Handshakes, Renewals
 from etcd_component.status.trust_change.outcomes import RejectedError, SilentError, UnprovenError
-from etcd_component.status.trust_change.watch import Watch
+from etcd_component.status.trust_change.watch import TrustChangeWatch
 from tests.unit.recording import cluster
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
@@ -23,7 +23,7 @@ class Site:
         self.cluster = cluster(3, **settings)
         self.outdated, self.detail = {*outdated}, detail
         self.at = dict.fromkeys(("primary", "replica"), at)
-        self.found = Renewals(Reading((MAIN,)), (MAIN.prefix,))
+        self.found = Renewals(ScopesReading((MAIN,)), (MAIN.prefix,))
         self.logs = {name: [] for name in NAMES}
         self.changed, self.disturbed, self.calls, self.fault = [], set(), 0, ""
 
@@ -65,7 +65,7 @@ class Site:
         self.logs = {
             name: [replace(each, age=60) for each in log] for name, log in self.logs.items()
         }
-        watch = Watch(self, restarts=True)
+        watch = TrustChangeWatch(self, restarts=True)
         for index in range(len(self.changed), 3):
             watch.check(NAMES[:index], NAMES[index:])
             self.changed.append(NAMES[index])
@@ -75,7 +75,7 @@ class Site:
 
     def install(self):
         self.changed = [*NAMES[:2]]
-        Watch(self, restarts=False).check(NAMES[:2], NAMES[2:])
+        TrustChangeWatch(self, restarts=False).check(NAMES[:2], NAMES[2:])
 
 
 @pytest.mark.parametrize("at", NAMES)
@@ -152,7 +152,7 @@ def test_a_primary_that_may_live_on_its_last_connection_keeps_it():
 def test_only_a_scope_that_renewed_at_the_start_must_go_on_renewing():
     site = Site()
     with pytest.raises(SilentError):
-        site.roll_out(lambda: setattr(site, "found", Renewals(Reading((MAIN,)))))
+        site.roll_out(lambda: setattr(site, "found", Renewals(ScopesReading((MAIN,)))))
     assert site.changed == ["etcd-1"]
     site.roll_out()
 
@@ -168,7 +168,7 @@ def test_only_a_scope_that_renewed_at_the_start_must_go_on_renewing():
 )
 def test_paused_accepted_and_dead_scopes_cost_one_reading(servers, accepted):
     site = Site(accept_demotion=accepted)
-    site.found = Renewals(Reading((replace(MAIN, servers=servers),)))
+    site.found = Renewals(ScopesReading((replace(MAIN, servers=servers),)))
     site.roll_out(lambda: site.log("etcd-1", "primary"))
     assert site.calls == 1
 
@@ -176,9 +176,9 @@ def test_paused_accepted_and_dead_scopes_cost_one_reading(servers, accepted):
 @pytest.mark.parametrize(
     "found",
     [
-        Renewals(Reading(error="timeout")),
-        Renewals(Reading((MAIN,), is_stale=True)),
-        Renewals(Reading((MAIN,)), has_alarm=True),
+        Renewals(ScopesReading(error="timeout")),
+        Renewals(ScopesReading((MAIN,), is_stale=True)),
+        Renewals(ScopesReading((MAIN,)), has_alarm=True),
     ],
 )
 def test_a_cluster_in_trouble_is_neither_stopped_nor_disturbed(found):
@@ -214,7 +214,7 @@ def test_after_a_skip_it_still_stops_for_found_scopes_but_claims_no_proof():
         ((), [], UnprovenError, "below /app/"),
     ):
         site = Site(*outdated)
-        site.found = Renewals(Reading(scopes, skipped=("/app/",)), (MAIN.prefix,))
+        site.found = Renewals(ScopesReading(scopes, skipped=("/app/",)), (MAIN.prefix,))
         with pytest.raises(error, match=words):
             site.roll_out()
         assert site.changed == [*NAMES[:2]]
@@ -239,5 +239,5 @@ def test_a_connection_that_comes_back_is_not_taken_for_that_of_patroni():
 def test_a_scope_whose_servers_are_shown_is_not_disturbed():
     for proven, disturbed in (([MAIN.prefix], set()), (["/other/"], {"primary", "replica"})):
         site = Site()
-        Watch(site, restarts=False, proven=proven).check(NAMES[:2], NAMES[2:])
+        TrustChangeWatch(site, restarts=False, proven=proven).check(NAMES[:2], NAMES[2:])
         assert site.disturbed == disturbed

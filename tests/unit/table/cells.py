@@ -5,13 +5,13 @@ from typing import NamedTuple
 
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.row import Outcome, Row, Stage
+from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 from etcd_component.shared.operations.table_rows import ROWS
 
 
 class Cell(NamedTuple):
-    row: Row
-    stage: Stage
+    row: TableRow
+    stage: OperationStage
     asked: Operation
 
     def __str__(self):
@@ -36,7 +36,7 @@ class Cell(NamedTuple):
 class Scenes(dict):
     """Functions that bring a cell about and return the product's refusal, by the cell's key."""
 
-    def of(self, when, *asked, stage=Stage.PRESENT):
+    def of(self, when, *asked, stage=OperationStage.PRESENT):
         def register(scene):
             self.update({(frozenset(when), stage, each): scene for each in asked})
             return scene

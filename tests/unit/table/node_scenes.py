@@ -4,20 +4,20 @@ import time
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Use, holding
+from etcd_component.agent.decide.claiming import MachineUse, holding
 from etcd_component.agent.defrag import at_start, usage
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.install import configure
 from etcd_component.agent.preflight.machine import clock
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.adoption.adoption import obstacles
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members import gate, version
 from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
-from etcd_component.shared.operations.row import Stage
+from etcd_component.shared.operations.row import OperationStage
 from tests.unit.agent.adopting import HAND_BACK
 from tests.unit.agent.claims import HERE, OTHER, subject
 from tests.unit.agent.defrag.full_member import OWN
@@ -66,7 +66,7 @@ def claim_with_a_slow_clock(*_):
 
 @ON_NODES.of([Trouble.LOST_STATE], Op.CLAIM)
 def claim_the_machine_of_another_stack(*_):
-    return holding(HERE, "etcd-1", OTHER, Use.TAKES_PART)
+    return holding(HERE, "etcd-1", OTHER, MachineUse.TAKES_PART)
 
 
 @ON_NODES.of([Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY], Op.ADOPTION)
@@ -97,7 +97,7 @@ def hand_back_during_a_move(_, fixture):
 @ON_NODES.of([Op.HAND_BACK], Op.SHRINK)
 def leave_during_a_hand_back(_, fixture):
     node = fixture("joined")
-    markers.note_adoption(node.paths, Adoption("ab", "returning", has_finished=True))
+    markers.note_adoption(node.paths, NodeAdoption("ab", "returning", has_finished=True))
     return refusal(node.run, "leave --name etcd-1 --owner ours")
 
 
@@ -116,18 +116,18 @@ def defragment_by_a_restart(cell, fixture):
     mark, value = {
         Op.MOVE: (markers.begin_move, "10.0.0.9"),
         Op.PORT_CHANGE: (markers.begin_port_change, "https://10.0.0.1:2480"),
-        Op.ADOPTION: (markers.note_adoption, Adoption("ab")),
+        Op.ADOPTION: (markers.note_adoption, NodeAdoption("ab")),
     }[cell.row.when[0]]
     mark(paths, value)
-    return refusal(at_start.restart, etcd.instance, Client(paths.pki), 1)
+    return refusal(at_start.restart, etcd.instance, EtcdClient(paths.pki), 1)
 
 
-@ON_NODES.of([Op.PORT_CHANGE], *VERSIONS, stage=Stage.SAME_MEMBER)
+@ON_NODES.of([Op.PORT_CHANGE], *VERSIONS, stage=OperationStage.SAME_MEMBER)
 def configure_another_port_and_version(cell, fixture):
     machine = fixture("machine")
     machine.configure("membership\n")
     port = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.1:2480")
-    change = version.Change("etcd-1", "3.6.16", VERSIONS[cell.asked])
+    change = version.VersionChange("etcd-1", "3.6.16", VERSIONS[cell.asked])
     return refusal(
         configure._refuse_another_member,
         machine.paths,
@@ -137,12 +137,12 @@ def configure_another_port_and_version(cell, fixture):
     )
 
 
-@ON_NODES.of([Op.RESTORE], *VERSIONS, stage=Stage.SAME_MEMBER)
+@ON_NODES.of([Op.RESTORE], *VERSIONS, stage=OperationStage.SAME_MEMBER)
 def restore_with_another_version(cell, _):
     return version.restore_objection("etcd-1", "3.6.16", VERSIONS[cell.asked])
 
 
-@ON_NODES.of([Op.REJOIN], *VERSIONS, stage=Stage.SAME_MEMBER)
+@ON_NODES.of([Op.REJOIN], *VERSIONS, stage=OperationStage.SAME_MEMBER)
 def rejoin_with_another_version(cell, _):
     return version.join_objection(
         "etcd-2", VERSIONS[cell.asked], [voter(1, "3.6.16")], rejoins=True

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
+from etcd_component.advice.remedy import DEFRAG, UP, Edit, EditKind, Remedy
 from etcd_component.model import User
 from etcd_component.plan import conflicts
 from etcd_component.plan.engine import from_0_1
@@ -25,7 +25,7 @@ from etcd_component.shared.operations.operations import (
     quorum_troubles,
 )
 from etcd_component.shared.operations.operations import Operation as Op
-from etcd_component.shared.operations.row import Stage
+from etcd_component.shared.operations.row import OperationStage
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
 from etcd_component.status.analysis import analyze
@@ -70,7 +70,11 @@ def make_both_edits(cell, _):
     """The refusals of the plan; none if no edit brings the cell about."""
     other, edit = cell.row.when[0], EDITS.get(cell.asked)
     start = "adopted" if other is Op.ADOPTION else "created"
-    if cell.stage in {Stage.BEGINNING, Stage.SAME_UPDATE} and edit and other in EDITS:
+    if (
+        cell.stage in {OperationStage.BEGINNING, OperationStage.SAME_UPDATE}
+        and edit
+        and other in EDITS
+    ):
         yield from conflicts.must_wait(plan_of(healthy(), edit(EDITS[other](operations.CREATED))))
     elif (start, other) in operations.BEGUN and (edit or cell.asked is Op.REVERT):
         begun, points, _ = operations.update(start, other)
@@ -80,14 +84,14 @@ def make_both_edits(cell, _):
             )
 
 
-@SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=Stage.SAME_UPDATE)
+@SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=OperationStage.SAME_UPDATE)
 def remove_a_user_and_change_the_password(*_):
     return conflicts.must_wait(
         plan_of(state_after(recorded(WITH_USER)), cluster(3, root_password_generation=2))
     )
 
 
-@SCENES.of([Op.END_CERT_LOGINS], Op.ORDINARY_CA, stage=Stage.SAME_UPDATE)
+@SCENES.of([Op.END_CERT_LOGINS], Op.ORDINARY_CA, stage=OperationStage.SAME_UPDATE)
 def end_logins_and_add_a_ca(*_):
     return cert_logins.errors(
         parse(cert_logins.exported(**cert_logins.ON)), ca_trusted=(2, 3), ca_signing=2
@@ -102,7 +106,7 @@ def edit_after_half_a_destroy(cell, _):
     )
 
 
-@SCENES.of([Op.DESTROY], Op.REVERT, stage=Stage.IRREVERSIBLE)
+@SCENES.of([Op.DESTROY], Op.REVERT, stage=OperationStage.IRREVERSIBLE)
 def update_without_credentials(*_):
     return refused(only_nodes_left(created()), cluster(3))
 
@@ -124,7 +128,7 @@ def remove_in_the_first_update(cell, fixture):
     return from_0_1.early_removal(stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR))
 
 
-@SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)
+@SCENES.of([Op.HAND_BACK], *EDITS, stage=OperationStage.IRREVERSIBLE)
 def preview_after_a_hand_back(cell, fixture):
     fixture("monkeypatch").setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
     seen, edited = frozenset(cell.row.when), EDITS[cell.asked](operations.CREATED)
@@ -132,7 +136,7 @@ def preview_after_a_hand_back(cell, fixture):
     return gates.refusals(report, plan_of(healthy(), edited))
 
 
-@SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=Stage.IRREVERSIBLE)
+@SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=OperationStage.IRREVERSIBLE)
 def defragment_a_node_without_the_agent(_, fixture):
     def fail(_name):
         raise nodes.AgentError("etcd-node: not found")
@@ -162,10 +166,10 @@ SEEN_BY_STATUS = {
 }
 ADVISED = {
     Op.DEFRAG: DEFRAG,
-    Op.REPAIR: Edit("etcd_repair", Change.RAISE),
-    Op.RAISE_QUOTA: Edit("etcd_quota", Change.RAISE),
+    Op.REPAIR: Edit("etcd_repair", EditKind.RAISE),
+    Op.RAISE_QUOTA: Edit("etcd_quota", EditKind.RAISE),
     Op.REMOVE_LOST: Edit("etcd_lost", True),
-    Op.REVERT: Edit("etcd_restore", Change.DELETE),
+    Op.REVERT: Edit("etcd_restore", EditKind.DELETE),
 }
 """The status advises other operations only when they are half done, by `pulumi up`."""
 

@@ -7,12 +7,12 @@ from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.model import ROOT
-from etcd_component.shared.adoption.contents import Store
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.adoption.contents import ClusterKeys
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.patroni.scope import Scope, client_prefix
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.discovery import patroni_migration
-from etcd_component.status.discovery.patroni_scopes import Machine, scopes_in, unread
+from etcd_component.status.discovery.patroni_scopes import MachineAnswer, scopes_in, unread
 
 _STAY_PAUSED = "Do not resume Patroni, and keep the old etcd running."
 
@@ -29,7 +29,7 @@ class Question:
 
 
 def report(
-    old: Sequence[Machine], new: Sequence[Machine], question: Question
+    old: Sequence[MachineAnswer], new: Sequence[MachineAnswer], question: Question
 ) -> tuple[list[str], bool]:
     """The lines to print, and whether Patroni may be resumed."""
     if blind := [*_of_old(old, question), *_of_new(new)]:
@@ -50,15 +50,15 @@ def report(
     return [*lines, f"These scopes have arrived. {step}{limit}"], True
 
 
-def _item(finding: Finding) -> str:
+def _item(finding: MachineFinding) -> str:
     return Text("  - {problem}. Fix: {fix}.", problem=finding.problem, fix=finding.fix)
 
 
-def _stores(machines: Sequence[Machine]) -> list[Store]:
+def _stores(machines: Sequence[MachineAnswer]) -> list[ClusterKeys]:
     return [store for machine in machines for store in machine.contents.stores]
 
 
-def _reasons(machines: Sequence[Machine]) -> str:
+def _reasons(machines: Sequence[MachineAnswer]) -> str:
     return "; ".join(
         f"{each.node.address}: "
         + (each.error or next((store.error for store in _stores([each])), "it does not run"))
@@ -66,10 +66,10 @@ def _reasons(machines: Sequence[Machine]) -> str:
     )
 
 
-def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding]:
+def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[MachineFinding]:
     stores, elsewhere = _stores(machines), "if it is on other machines, name each with --old"
     if not stores:
-        yield Finding(
+        yield MachineFinding(
             f"the old etcd was not found ({_reasons(machines)})",
             by_hand(
                 Action.OTHER,
@@ -86,14 +86,16 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
     # With --scope, an unrelated etcd on these machines need not be readable.
     if problems := unread([each for each in stores if each.cluster_id in holders] or stores):
         for each in problems:
-            yield Finding(Text("the old etcd was not read: {why}", why=each.problem), each.fix)
+            yield MachineFinding(
+                Text("the old etcd was not read: {why}", why=each.problem), each.fix
+            )
         return
     prefixes = sorted({scope.prefix for scope in scopes_in(stores)})
     if not prefixes:
         fix = by_hand(
             Action.LOOK, f"look up the old etcd in Patroni's former configuration; {elsewhere}"
         )
-        yield Finding("the etcd on these machines has no keys of Patroni", fix)
+        yield MachineFinding("the etcd on these machines has no keys of Patroni", fix)
         return
     whole = sorted({client_prefix(prefix, prefixes) for prefix in prefixes})
     for flag, given, known in (
@@ -102,13 +104,13 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
     ):
         for prefix in sorted({*given} - {*known}):
             fix = by_hand(Action.OTHER, f"write one of {', '.join(known)}")
-            yield Finding(f"{flag}: the old etcd has no scope {prefix}", fix)
+            yield MachineFinding(f"{flag}: the old etcd has no scope {prefix}", fix)
 
 
-def _of_new(machines: Sequence[Machine]) -> Iterator[Finding]:
+def _of_new(machines: Sequence[MachineAnswer]) -> Iterator[MachineFinding]:
     if all(store.error for store in _stores(machines)):
         problem = f"the new cluster was not read ({_reasons(machines)})"
-        yield Finding(
+        yield MachineFinding(
             problem,
             Remedy("run {status}, and follow its advice", status=Command("etcd-cluster status")),
         )
@@ -116,7 +118,7 @@ def _of_new(machines: Sequence[Machine]) -> Iterator[Finding]:
 
 def _moves(
     old: Sequence[Scope], new: Sequence[Scope], question: Question
-) -> Iterator[patroni_migration.Move]:
+) -> Iterator[patroni_migration.ScopeMove]:
     prefixes = sorted({scope.prefix for scope in old})
     strangers = [each for each in new if each.servers and each.prefix not in prefixes]
     for prefix in prefixes:
@@ -125,7 +127,7 @@ def _moves(
             continue
         before = [scope for scope in old if scope.prefix == prefix]
         systems = {scope.system_id for scope in before} - {""}
-        yield patroni_migration.Move(
+        yield patroni_migration.ScopeMove(
             before,
             next((scope for scope in new if scope.prefix == prefix), Scope(prefix)),
             question.expected.get(prefix),

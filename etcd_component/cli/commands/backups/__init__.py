@@ -27,7 +27,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.settings import backup_first
 from etcd_component.remote_agent import agent_file, transcript
 from etcd_component.render.backup import stack_id, stores
-from etcd_component.shared.backups.backup_names import Backup, listing
+from etcd_component.shared.backups.backup_names import StoredBackup, listing
 from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
@@ -323,7 +323,7 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
 
 
 def _decrypt(
-    backup: Backup, stored: Path, target: BinaryIO, identity: Path | None, key: AgeKey | None
+    backup: StoredBackup, stored: Path, target: BinaryIO, identity: Path | None, key: AgeKey | None
 ) -> None:
     if shutil.which("age") is None:
         raise ReportedError("`age` is missing on this machine; install the package age")

@@ -167,10 +167,10 @@ def service_problem(log: str, monitor: Monitor, stack: str) -> str:
 # ---- the browser's side
 
 
-def listen(files: str, monitor: Monitor, port: int, forwarded_port: int) -> vmui.Server:
+def listen(files: str, monitor: Monitor, port: int, forwarded_port: int) -> vmui.VmuiServer:
     """The server for the browser. Raises ReportedError if the port cannot be used."""
     try:
-        return vmui.Server(files, _local_url(monitor, forwarded_port), monitor.ca, port)
+        return vmui.VmuiServer(files, _local_url(monitor, forwarded_port), monitor.ca, port)
     except (OSError, OverflowError) as error:
         fix = "choose another one with --port; 0 takes any free one"
         raise ReportedError(f"port {port} of this machine cannot be used: {error}; {fix}") from None

@@ -21,7 +21,7 @@ _RESPONSE_HEADERS = ("Content-Type", "Location", "WWW-Authenticate")
 class _Handler(SimpleHTTPRequestHandler):
     """Serves vmui's files, and forwards all other requests to VictoriaMetrics."""
 
-    server: "Server"
+    server: "VmuiServer"
 
     def do_GET(self) -> None:
         """A file of vmui, or the response of VictoriaMetrics."""
@@ -70,7 +70,7 @@ class _Handler(SimpleHTTPRequestHandler):
         """Log no requests."""
 
 
-class Server(ThreadingHTTPServer):
+class VmuiServer(ThreadingHTTPServer):
     """A server on the loopback address; it accepts connections, `serve_forever` answers."""
 
     def __init__(self, files: str, url: str, ca: str, port: int) -> None:

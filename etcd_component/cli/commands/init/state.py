@@ -23,7 +23,7 @@ _PASSWORD = re.compile(r"://[^/@]*:[^/@]*@|[?&]password=")
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class StatePlace:
     """What a backend means for a stack."""
 
     stack: str
@@ -32,7 +32,7 @@ class Place:
     needs_passphrase: bool
 
 
-def choose(stack: str, stack_file: Path, flag: str | None) -> Place:
+def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
     """Find or ask for the backend, and record it once it has worked. Raises ReportedError."""
     recorded = (project.settings().get("backend") or {}).get("url")
     url = _url(flag) if flag else recorded or _asked()
@@ -57,7 +57,7 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> Place:
             stream.write(f"\nbackend:\n  url: {json.dumps(url, ensure_ascii=False)}\n")
         terminal.show(f"Pulumi.yaml now names {url}.")
     has_key_service = project.is_cloud(url) or "\nencryptedkey:" in f"\n{settings}"
-    return Place(stack, has_stack, "encryptionsalt:" in settings or not has_key_service)
+    return StatePlace(stack, has_stack, "encryptionsalt:" in settings or not has_key_service)
 
 
 def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:

@@ -23,16 +23,23 @@ from etcd_component.preview import dependent_units
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.contents import Query
-from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED, Access, Found, Request
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.adoption.found import (
+    OURS,
+    REFUSED,
+    UNTRIED,
+    Access,
+    Found,
+    InspectionRequest,
+)
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.status.discovery import patroni_scopes, uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 
-_Findings = Iterator[tuple[str, Finding]]
+_Findings = Iterator[tuple[str, MachineFinding]]
 """Each with its place."""
-_API_V2 = Finding("Patroni uses the API v2, which an adopted member does not serve", MOVE)
-_DESTROYED = Finding(
+_API_V2 = MachineFinding("Patroni uses the API v2, which an adopted member does not serve", MOVE)
+_DESTROYED = MachineFinding(
     f"{NOTHING_RUNS.problem}: a destroy has erased its member",
     by_hand(
         Action.OTHER,
@@ -60,7 +67,7 @@ def run(
         raise ReportedError("name the machines of all members: `etcd-cluster inspect HOST...`")
     nodes, login = connection_flags.machines("HOST", hosts, ssh_user, ssh_port, ssh_key)
     password = connection_flags.root_password(root_password_file, ask=ask_root_password)
-    answers = inspect(nodes, Request(password or ""))
+    answers = inspect(nodes, InspectionRequest(password or ""))
     running = [found for answer in answers for found in answer.running]
     proposals = []
     if new_cluster or any(is_beyond_adoption(each) or each.is_on("enable-v2") for each in running):
@@ -120,7 +127,7 @@ def report(
         described.vars |= login
         texts[described.name] = inventory_text.group(described, [*members.values()])
         findings += _of_cluster(described, [found for _, found in by_id.values()])
-    places: dict[Finding, dict[str, None]] = defaultdict(dict)
+    places: dict[MachineFinding, dict[str, None]] = defaultdict(dict)
     for place, finding in findings:
         places[finding][place] = None
     return "\n".join(texts.values()), "".join(
@@ -151,7 +158,7 @@ def _of_machines(answers: Sequence[Inspection]) -> _Findings:
             fix = by_hand(
                 Action.LOOK, "check its address, and the login (--ssh-user, --ssh-port, --ssh-key)"
             )
-            yield host, Finding(f"it was not inspected: {answer.error}", fix)
+            yield host, MachineFinding(f"it was not inspected: {answer.error}", fix)
         elif answer.final_snapshots and not (answer.running or answer.clusters):
             yield host, _DESTROYED
         elif not answer.running:
@@ -170,9 +177,9 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
             f"add {endpoint(member.peer_url)[0]} to the command; if it is gone for good, run"
             f" `etcdctl member remove {member.id:x}`",
         )
-        yield place, Finding(f"the inventory lacks {member.label} at {member.peer_url}", fix)
+        yield place, MachineFinding(f"the inventory lacks {member.label} at {member.peer_url}", fix)
     if len(described.hosts) < len(members):
-        yield place, Finding("several of its members share a machine", MOVE)
+        yield place, MachineFinding("several of its members share a machine", MOVE)
     elif not missing:
         yield from _of_inventory(described, members)
     for found in members:
@@ -181,9 +188,9 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
         fix = by_hand(Action.OTHER, "give it with --root-password-file or --ask-root-password")
         if access.login == REFUSED:
             source = f"in {access.password_file}" if access.password_file else "that was given"
-            yield place, Finding(f"root's password is not the one {source}", fix)
+            yield place, MachineFinding(f"root's password is not the one {source}", fix)
         elif access.enabled and access.login == UNTRIED and found.origin != OURS:
-            yield place, Finding("authentication is on, and root's password is unknown", fix)
+            yield place, MachineFinding("authentication is on, and root's password is unknown", fix)
 
 
 def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings:
@@ -195,7 +202,7 @@ def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings
         (cluster,) = load({"inventory": inventory}.get, {}, offline=True).clusters
     except InvalidInventory as invalid:
         yield from (
-            (each.location, Finding(each.problem, by_hand(Action.OTHER, each.fix)))
+            (each.location, MachineFinding(each.problem, by_hand(Action.OTHER, each.fix)))
             for each in invalid.errors
         )
         return

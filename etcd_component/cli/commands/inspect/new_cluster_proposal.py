@@ -14,11 +14,11 @@ from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.adoption.adoption import endpoint, obstacles
 from etcd_component.shared.adoption.adoption_ways import is_move
-from etcd_component.shared.adoption.contents import DATA_PARENTS, Store
+from etcd_component.shared.adoption.contents import DATA_PARENTS, ClusterKeys
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.patroni.scope import V2, Scope, client_prefix
 from etcd_component.status.discovery.inspection import Inspection
-from etcd_component.status.discovery.patroni_scopes import Machine, scopes_in
+from etcd_component.status.discovery.patroni_scopes import MachineAnswer, scopes_in
 
 _NAME, _FIRST_PORT, _PORT_STEP = "dcs", 2479, 100
 _PORTS = 3
@@ -29,9 +29,9 @@ _PORTS = 3
 class OldMember:
     """A running etcd that another tool has installed."""
 
-    machine: Machine
+    machine: MachineAnswer
     found: Found
-    store: Store
+    store: ClusterKeys
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ def uses_v2(scopes: Sequence[Scope]) -> bool:
 
 
 def propose(
-    answers: Sequence[Inspection], machines: Sequence[Machine], *, always: bool = False
+    answers: Sequence[Inspection], machines: Sequence[MachineAnswer], *, always: bool = False
 ) -> list[Proposal]:
     """One for each cluster that cannot be adopted, or `always` for each of another tool."""
     names = {name for machine in machines for name in machine.contents.names}
@@ -99,7 +99,9 @@ def propose(
     return proposals
 
 
-def _clusters(answers: Sequence[Inspection], machines: Sequence[Machine]) -> list[list[OldMember]]:
+def _clusters(
+    answers: Sequence[Inspection], machines: Sequence[MachineAnswer]
+) -> list[list[OldMember]]:
     running = {(each.node.address, found.pid): found for each in answers for found in each.running}
     members = [
         OldMember(machine, running[machine.node.address, store.pid], store)
@@ -119,7 +121,7 @@ def _clusters(answers: Sequence[Inspection], machines: Sequence[Machine]) -> lis
 
 
 def _hosts(
-    old: Sequence[OldMember], members: Sequence[Member], machines: Sequence[Machine]
+    old: Sequence[OldMember], members: Sequence[Member], machines: Sequence[MachineAnswer]
 ) -> dict[str, dict[str, Any]]:
     """Also the machines whose member is stopped. Two names may lead to one machine."""
     peers = {endpoint(member.peer_url)[0] for member in members} - {"127.0.0.1", "::1", "localhost"}

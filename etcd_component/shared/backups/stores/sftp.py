@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.shared.backups import stores
 from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError
-from etcd_component.shared.backups.stores.sftp_session import Ended, Session
+from etcd_component.shared.backups.stores.sftp_session import Ended, SftpSession
 from etcd_component.shared.machine import scratch
 
 if TYPE_CHECKING:
@@ -57,7 +57,9 @@ class SftpStore:
     host_key: str
     """`TYPE BASE64`, or several such lines."""
     port: int = 22
-    _session: Session = field(default_factory=Session, init=False, repr=False, compare=False)
+    _session: SftpSession = field(
+        default_factory=SftpSession, init=False, repr=False, compare=False
+    )
 
     @property
     def where(self) -> str:

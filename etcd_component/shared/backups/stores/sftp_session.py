@@ -28,7 +28,7 @@ class Ended(Exception):
     """
 
 
-class Session:
+class SftpSession:
     """Closed at first, after a failure, and when it is garbage collected."""
 
     def __init__(self) -> None:

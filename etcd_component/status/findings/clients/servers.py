@@ -6,7 +6,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Client
 from etcd_component.model.expiry import described_end, expires_soon
 from etcd_component.model.words import join_words, some_of
-from etcd_component.plan.delivery.shown import Obstacle, Reason
+from etcd_component.plan.delivery.shown import HandoverObstacle, Reason
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.view import ClientsView
@@ -69,7 +69,7 @@ _TYPES = {
 
 
 def server_findings(
-    row: ServerRow, obstacles: Sequence[Obstacle], view: ClientsView
+    row: ServerRow, obstacles: Sequence[HandoverObstacle], view: ClientsView
 ) -> Iterator[Finding]:
     """Report what is wrong on one server. `obstacles` are those of its client."""
     drift = [*_drift(row, view)]
@@ -91,7 +91,7 @@ def server_findings(
 
 
 def unlisted_findings(
-    client: Client, obstacles: Sequence[Obstacle], view: ClientsView
+    client: Client, obstacles: Sequence[HandoverObstacle], view: ClientsView
 ) -> Iterator[Finding]:
     """Report the live members that get no files. Without a quorum, no key shows who is live."""
     for each in obstacles:
@@ -99,7 +99,7 @@ def unlisted_findings(
             yield Finding(UNLISTED, each.text, view.then_update(each.remedy), client.name)
 
 
-def _applies(obstacle: Obstacle, row: ServerRow, *, has_drift: bool) -> bool:
+def _applies(obstacle: HandoverObstacle, row: ServerRow, *, has_drift: bool) -> bool:
     if obstacle.reason is Reason.NEEDS_RESTART:
         return not has_drift  # A restart would take up the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:

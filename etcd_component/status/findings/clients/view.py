@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Client
-from etcd_component.plan.delivery.shown import Obstacle, Successor, unshown
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.plan.delivery.shown import HandoverObstacle, Successor, unshown
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.results import Observation, ServerRow
 from etcd_component.status.triage.fix import runnable
 
@@ -16,7 +16,7 @@ class ClientsView:
     """The servers' reports, beside etcd's health and Patroni's keys."""
 
     observation: Observation
-    reading: Reading
+    reading: ScopesReading
     has_quorum: bool
     stack: str
 
@@ -25,7 +25,7 @@ class ClientsView:
         for address, report in self.observation.servers.get(client.name, {}).items():
             yield ServerRow(client.name, address, report)
 
-    def obstacles(self, client: Client) -> list[Obstacle]:
+    def obstacles(self, client: Client) -> list[HandoverObstacle]:
         """Return all that is not shown to have the client's files, also in a paused scope."""
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]

@@ -6,7 +6,7 @@ from functools import cached_property
 from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.advice.remedy import Command, Step
 from etcd_component.shared.diagnosis.rejections import Rejection
-from etcd_component.shared.patroni.scope import Reading, Scope, client_prefix
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.results import Observation, Report
@@ -19,7 +19,7 @@ class PostgresView:
 
     etcd: Report
     observation: Observation
-    reading: Reading
+    reading: ScopesReading
 
     @property
     def access(self) -> UsersAndRoles:

@@ -9,8 +9,8 @@ import pytest
 
 from etcd_component.agent.adopt import api
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
-from etcd_component.shared.access.permissions import Permission
-from etcd_component.shared.adoption.found import ACCEPTED, REFUSED, Access, Request
+from etcd_component.shared.access.permissions import RangePermission
+from etcd_component.shared.adoption.found import ACCEPTED, REFUSED, Access, InspectionRequest
 from tests.unit.agent.adopt.foreign_member import etcd
 from tests.unit.running import found
 
@@ -19,13 +19,13 @@ __all__ = ["etcd"]
 
 def ask(origin="pigsty", **request):
     unasked = found(origin=origin, cluster_id=0, member_id=0, members=(), access=Access())
-    return api.ask(unasked, Request(**request))
+    return api.ask(unasked, InspectionRequest(**request))
 
 
 def test_the_password_of_pigstys_file_is_used_and_returned_only_on_request(etcd):
     member = ask()
     assert (member.cluster_id, member.member.id, member.unhealthy) == (0xC1, 0xA1, "")
-    lists = {"users": {"app": ("app",)}, "roles": {"app": (Permission("read", "a"),)}}
+    lists = {"users": {"app": ("app",)}, "roles": {"app": (RangePermission("read", "a"),)}}
     assert member.access == Access(True, ACCEPTED, str(api.PIGSTY_PASSWORD), "", True, **lists)
     assert ask(reveal=True).access == replace(member.access, root_password="word")
     assert ask("other").access == Access(True)
@@ -107,7 +107,7 @@ def test_a_program_that_does_not_answer_as_etcd_gets_no_password(etcd, method, a
 )
 def test_a_port_that_cannot_be_verified_is_not_asked(tmp_path, port, reason):
     files = dict.fromkeys(("ca", "cert", "key"), str(tmp_path / "missing"))
-    assert reason in api.ask(found(peer=files | port), Request("word")).unhealthy
+    assert reason in api.ask(found(peer=files | port), InspectionRequest("word")).unhealthy
 
 
 def test_a_member_without_a_quorum_is_not_asked_for_users(etcd):

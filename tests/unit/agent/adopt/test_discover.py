@@ -14,9 +14,9 @@ from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.adoption import obstacles
-from etcd_component.shared.adoption.found import Installed, Request
+from etcd_component.shared.adoption.found import InspectionRequest, Installed
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.status.discovery import inspection
@@ -126,7 +126,7 @@ def test_a_process_that_any_user_can_start_is_not_asked_and_its_files_are_not_re
     proc.add(61, "/usr/bin/dash", cgroup=cron, parent=60)
     proc.add(70, "/home/a/etcd", proc.config(), cgroup=cron, parent=61)
     proc.add(71, "/home/a/etcd", *proc.words(), cgroup="/user.slice/session-1.scope")
-    members = discover.members(Request("password"))
+    members = discover.members(InspectionRequest("password"))
     assert [(each.unit, each.client.ca_pem, each.unhealthy) for each in members] == [
         ("", "", "")
     ] * 2
@@ -215,13 +215,13 @@ def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised
 
 
 def test_the_document_is_read_as_it_was_written(document, monkeypatch):
-    roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
+    roles = {"a": (RangePermission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
     monkeypatch.setattr(inspection, "run_agent", lambda *_: document(member))
-    (read,) = inspection.inspect([SimpleNamespace(login=None)], Request())
+    (read,) = inspection.inspect([SimpleNamespace(login=None)], InspectionRequest())
     assert (read.running, read.error) == ((member,), "")
-    assert "word'" not in repr(member) + repr(Request("word", {"a": "word"}))
+    assert "word'" not in repr(member) + repr(InspectionRequest("word", {"a": "word"}))
 
 
 def test_a_data_directory_that_holds_other_files_is_an_obstacle(proc):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -12,10 +11,10 @@ import pytest
 
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup import show
-from etcd_component.agent.backup.record import Record
+from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.etcd.snapshot_file import Contents
+from etcd_component.agent.etcd.snapshot_file import SnapshotContents
 from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime.frame import Run
@@ -110,8 +109,8 @@ class Member:
         return 5
 
     @property
-    def record(self) -> Record:
-        return Record.load(self.machine.paths.backup_record)
+    def record(self) -> BackupRecord:
+        return BackupRecord.load(self.machine.paths.backup_record)
 
 
 @pytest.fixture
@@ -123,13 +122,14 @@ def member(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Member:
         monkeypatch.setattr(
             module, "open_store", lambda arguments: result.stores[arguments["kind"]]
         )
-    monkeypatch.setattr(backup, "Client", lambda *_: result)
+    monkeypatch.setattr(backup, "EtcdClient", lambda *_: result)
     monkeypatch.setattr(backup, "verify", result.verify)
     monkeypatch.setattr("time.time", lambda: result.now)
     monkeypatch.setattr("os.nice", lambda _: 0)
     monkeypatch.setattr(snapshot_file, "receive", result.receive)
-    contents: Callable[..., Contents] = lambda *_: Contents(result.revision, 5, 9, "")  # noqa: E731
-    monkeypatch.setattr(snapshot_file, "inspect", contents)
+    monkeypatch.setattr(
+        snapshot_file, "inspect", lambda *_: SnapshotContents(result.revision, 5, 9, "")
+    )
     monkeypatch.setattr(software, "linked_version", lambda _: "3.6.14")
     monkeypatch.setattr(host, "free_mib", lambda _: 1000)
     return result

@@ -13,7 +13,7 @@ import pytest
 from etcd_component.agent.backup import report, show
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.directory_store import DirectoryStore
-from etcd_component.agent.backup.record import Record
+from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import observe, snapshot_file
@@ -361,7 +361,7 @@ def test_invalid_backup_settings_are_refused(text: str) -> None:
 @pytest.mark.parametrize("text", ["", "[", "[]", '{"targets": {"one": {"x": 1}}}'])
 def test_unreadable_backup_record_is_treated_as_empty(tmp_path: Path, text: str) -> None:
     (tmp_path / "record").write_text(text)
-    assert Record.load(tmp_path / "record") == Record()
+    assert BackupRecord.load(tmp_path / "record") == BackupRecord()
 
 
 def raising(error: Exception) -> Callable[..., None]:

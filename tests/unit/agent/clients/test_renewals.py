@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.clients import renewals
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 
 
 @pytest.mark.parametrize(
@@ -27,7 +27,7 @@ def test_a_lease_must_get_younger_within_one_term(monkeypatch, ages, terms, rene
         now = len(slept)
         servers = (Server("a", lease_age=ages[now]), Server("replica", revision=now))
         scope = Scope("/pg/main/", servers=servers, leader="a")
-        return Reading((scope,), term=terms[now], began=now, ended=now)
+        return ScopesReading((scope,), term=terms[now], began=now, ended=now)
 
     assert bool(renewals.await_renewals(read, {"/pg/main/": 3})[1]) is renews
 
@@ -39,6 +39,6 @@ def test_a_stale_first_reading_does_not_hide_later_renewals(monkeypatch):
 
     def read():
         scope = Scope("/pg/main/", servers=(Server("a", revision=len(slept)),), leader="a")
-        return Reading((scope,), is_stale=not slept, term=2)
+        return ScopesReading((scope,), is_stale=not slept, term=2)
 
     assert renewals.await_renewals(read, {"/pg/main/": 3})[1] == {"/pg/main/"}

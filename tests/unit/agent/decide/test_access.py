@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.access import (
-    Step,
+    AccessStep,
     drop_role,
     drop_user,
     removed_by_update,
@@ -17,7 +17,7 @@ from etcd_component.agent.decide.access import (
 )
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
 from etcd_component.shared.access.names import Names
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from tests.unit.agent.fake_etcd import member
 
 if TYPE_CHECKING:
@@ -25,24 +25,26 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.members import Member
 
-READ_A = Permission.of("read", b"/a")
-WRITE_A = Permission.of("write", b"/a")
-READ_B = Permission.of("read", b"/b", b"/c")
+READ_A = RangePermission.of("read", b"/a")
+WRITE_A = RangePermission.of("write", b"/a")
+READ_B = RangePermission.of("read", b"/b", b"/c")
 
 
 @pytest.mark.parametrize("present", [[READ_A, READ_B], [READ_B, READ_A]])
-def test_roles_and_users_without_differences_need_no_steps(present: Sequence[Permission]) -> None:
+def test_roles_and_users_without_differences_need_no_steps(
+    present: Sequence[RangePermission],
+) -> None:
     assert role_steps("app", [READ_A, READ_B], present) == []
     assert user_steps("app", ["a", "b"], ["b", "a"]) == []
     assert user_steps("app", [], []) == []
 
 
 def test_missing_role_is_created_with_its_permissions() -> None:
-    create = Step("auth/role/add", {"name": "app"}, "created", AlreadyExists)
+    create = AccessStep("auth/role/add", {"name": "app"}, "created", AlreadyExists)
     assert role_steps("app", [], None) == [create]
     assert role_steps("app", [READ_A], None) == [
         create,
-        Step(
+        AccessStep(
             "auth/role/grant",
             {"name": "app", "perm": {"permType": "READ", "key": "L2E="}},
             "read on /a granted",
@@ -54,16 +56,18 @@ def test_missing_role_is_created_with_its_permissions() -> None:
 
 def test_grants_come_before_revocations() -> None:
     assert role_steps("app", [READ_B], [READ_A]) == [
-        Step(
+        AccessStep(
             "auth/role/grant",
             {"name": "app", "perm": {"permType": "READ", "key": "L2I=", "range_end": "L2M="}},
             "read on /b... granted",
         ),
-        Step("auth/role/revoke", {"role": "app", "key": "L2E="}, "/a revoked", NotGranted),
+        AccessStep("auth/role/revoke", {"role": "app", "key": "L2E="}, "/a revoked", NotGranted),
     ]
     assert user_steps("app", ["new", "kept"], ["kept", "old"]) == [
-        Step("auth/user/grant", {"user": "app", "role": "new"}, "role new granted"),
-        Step("auth/user/revoke", {"name": "app", "role": "old"}, "role old revoked", NotGranted),
+        AccessStep("auth/user/grant", {"user": "app", "role": "new"}, "role new granted"),
+        AccessStep(
+            "auth/user/revoke", {"name": "app", "role": "old"}, "role old revoked", NotGranted
+        ),
     ]
 
 
@@ -73,8 +77,8 @@ def test_changed_permission_type_needs_no_revocation() -> None:
 
 
 def test_removing_a_missing_user_or_role_succeeds() -> None:
-    assert drop_user("app") == Step("auth/user/delete", {"name": "app"}, "removed", NotFound)
-    assert drop_role("app") == Step("auth/role/delete", {"role": "app"}, "removed", NotFound)
+    assert drop_user("app") == AccessStep("auth/user/delete", {"name": "app"}, "removed", NotFound)
+    assert drop_role("app") == AccessStep("auth/role/delete", {"role": "app"}, "removed", NotFound)
 
 
 PRESENT = Names(("root", "app", "by hand"), ("root", "app", "loose"))

@@ -6,14 +6,14 @@ import pytest
 
 from etcd_component.agent.decide.claiming import (
     Held,
-    Use,
+    MachineUse,
     authorization,
     data_conflicts,
     foreign_data,
     holding,
     port_conflicts,
 )
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
 from tests.unit.agent.claims import HERE, MINE, OTHER
 
@@ -127,44 +127,50 @@ def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> 
 # ---- claiming
 
 
-@pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
-def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: Use) -> None:
+@pytest.mark.parametrize(
+    "occupant",
+    [MachineUse.NEVER_JOINED, MachineUse.REMOVED, MachineUse.TAKES_PART, MachineUse.UNKNOWN],
+)
+def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: MachineUse) -> None:
     for owner in (MINE, ""):
-        assert holding(NOTHING, "etcd-1", owner, occupant) == Use.FREE
-        assert holding(HERE, "etcd-1", owner, occupant) == Use.OURS
-        assert holding(LOST, "etcd-1", owner, occupant) == Use.OURS
+        assert holding(NOTHING, "etcd-1", owner, occupant) == MachineUse.FREE
+        assert holding(HERE, "etcd-1", owner, occupant) == MachineUse.OURS
+        assert holding(LOST, "etcd-1", owner, occupant) == MachineUse.OURS
 
 
 @pytest.mark.parametrize("name", ["etcd-1", "etcd-2"])
-@pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
-def test_machine_of_another_stack_is_occupied(name: str, occupant: Use) -> None:
+@pytest.mark.parametrize(
+    "occupant",
+    [MachineUse.NEVER_JOINED, MachineUse.REMOVED, MachineUse.TAKES_PART, MachineUse.UNKNOWN],
+)
+def test_machine_of_another_stack_is_occupied(name: str, occupant: MachineUse) -> None:
     result = holding(HERE, name, OTHER, occupant)
-    assert isinstance(result, Finding)
+    assert isinstance(result, MachineFinding)
     assert result.problem == ("etcd-1 belongs to another stack (or the state of this one was lost)")
     assert "uninstall --cluster etcd --name etcd-1 --remove-data --yes`" in result.fix
 
 
 @pytest.mark.parametrize("installed", [HERE, LOST])
 def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> None:
-    assert holding(installed, "etcd-2", MINE, Use.NEVER_JOINED) == Use.NEVER_JOINED
-    assert holding(installed, "etcd-2", MINE, Use.REMOVED) == Use.REMOVED
+    assert holding(installed, "etcd-2", MINE, MachineUse.NEVER_JOINED) == MachineUse.NEVER_JOINED
+    assert holding(installed, "etcd-2", MINE, MachineUse.REMOVED) == MachineUse.REMOVED
 
 
 @pytest.mark.parametrize(
     ("owner", "occupant", "uninstalls"),
     [
-        (MINE, Use.TAKES_PART, False),
-        (MINE, Use.UNKNOWN, True),
-        ("", Use.NEVER_JOINED, True),
-        ("", Use.REMOVED, True),
-        ("", Use.TAKES_PART, False),
+        (MINE, MachineUse.TAKES_PART, False),
+        (MINE, MachineUse.UNKNOWN, True),
+        ("", MachineUse.NEVER_JOINED, True),
+        ("", MachineUse.REMOVED, True),
+        ("", MachineUse.TAKES_PART, False),
     ],
 )
 def test_machine_of_a_possible_member_is_occupied(
-    owner: str, occupant: Use, *, uninstalls: bool
+    owner: str, occupant: MachineUse, *, uninstalls: bool
 ) -> None:
     result = holding(HERE, "etcd-2", owner, occupant)
-    assert isinstance(result, Finding)
+    assert isinstance(result, MachineFinding)
     assert result.problem == "this machine holds etcd-1 of cluster etcd, not etcd-2"
     assert result.fix.startswith("restore etcd_seq on its host; to replace etcd-1, ")
     # An active member must leave the cluster first, so no uninstall is suggested.

@@ -4,15 +4,15 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.current_scopes import Reading, choose
+from etcd_component.agent.decide.current_scopes import MemberReading, choose
 
 KEYS = {"config": "c", "sync": "s", "status": "t", "initialize": "i"}
-EMPTY = Reading("new")
+EMPTY = MemberReading("new")
 
 
 def member(number, at=10, voters=(1, 2, 3), **more):
     scopes = {"/pg/": KEYS}
-    return Reading(str(number), number, voters, revision=at, index=at, scopes=scopes, **more)
+    return MemberReading(str(number), number, voters, revision=at, index=at, scopes=scopes, **more)
 
 
 @pytest.mark.parametrize(

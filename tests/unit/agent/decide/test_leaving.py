@@ -12,8 +12,8 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.leaving import (
-    Departure,
     LeaveObservation,
+    WayOfLeaving,
     how_to_leave,
     leave,
     remove_lost,
@@ -46,7 +46,7 @@ ALONE = LeaveObservation(
 def test_leaving_member_asks_known_voters() -> None:
     urls = ("https://m2:2379", "https://m3:2379")
     observation = replace(ALONE, voters=urls, learners_only=True, peers=("x",), answers=False)
-    assert how_to_leave(observation) is Departure.THROUGH_VOTERS
+    assert how_to_leave(observation) is WayOfLeaving.THROUGH_VOTERS
 
 
 def test_only_voter_cannot_leave_while_learners_remain() -> None:
@@ -85,7 +85,7 @@ def test_only_member_cannot_leave(changes: dict[str, bool], reason: str) -> None
 def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
     """It has no vote in any cluster."""
     result = how_to_leave(replace(ALONE, has_joined=False, answers=answers, peers_noted=False))
-    assert result is Departure.NEVER_JOINED
+    assert result is WayOfLeaving.NEVER_JOINED
 
 
 def other_members(healthy: int, unhealthy: int, learners: int = 0) -> list[ObservedMember]:
@@ -197,11 +197,11 @@ FOUNDERS = ",".join(f"etcd-{founder.id}={founder.peer_url}" for founder in THREE
         ("new", {1: WAITING}, Refuse),
         ("new", {}, Refuse),
         # The founders formed the cluster.
-        ("new", {1: THREE}, Departure),
-        ("new", {2: THREE}, Departure),
-        ("new", {1: WAITING, 3: THREE}, Departure),
+        ("new", {1: THREE}, WayOfLeaving),
+        ("new", {2: THREE}, WayOfLeaving),
+        ("new", {1: WAITING, 3: THREE}, WayOfLeaving),
         # It was joining a formed cluster.
-        ("existing", {2: THREE}, Departure),
+        ("existing", {2: THREE}, WayOfLeaving),
         ("existing", {}, Refuse),
     ],
 )
@@ -219,7 +219,7 @@ def test_joining_member_leaves_only_if_cluster_is_formed(
         leave_command._observe_peers(others, instance, node_state.read(instance.paths))
     )
     assert isinstance(result, decision)
-    assert result is not Departure.NEVER_JOINED
+    assert result is not WayOfLeaving.NEVER_JOINED
 
 
 # ---- members whose files are lost

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.agent.rbac.options import _grant
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.shared.access.permissions import (
-    Permission,
+    RangePermission,
     desired,
     parse_permissions,
     prefix_end,
@@ -38,28 +38,28 @@ def test_prefix_end_is_first_key_after_the_prefix(prefix: bytes, end: bytes) -> 
     assert prefix_end(prefix) == end
 
 
-def granted(access: str, scope: str, keys: tuple[str, ...]) -> Permission:
+def granted(access: str, scope: str, keys: tuple[str, ...]) -> RangePermission:
     return _grant("app", access, scope, *keys)[1]
 
 
 @pytest.mark.parametrize(
     ("grant", "permission"),
     [
-        (granted("read", "key", ("/a b/ü",)), Permission.of("read", "/a b/ü".encode())),
-        (granted("write", "range", ("/c", "/f")), Permission.of("write", b"/c", b"/f")),
+        (granted("read", "key", ("/a b/ü",)), RangePermission.of("read", "/a b/ü".encode())),
+        (granted("write", "range", ("/c", "/f")), RangePermission.of("write", b"/c", b"/f")),
         (
             granted("readwrite", "prefix", ("/app/",)),
-            Permission.of("readwrite", b"/app/", b"/app0"),
+            RangePermission.of("readwrite", b"/app/", b"/app0"),
         ),
-        (granted("read", "prefix", ("",)), Permission.of("read", b"\0", b"\0")),
+        (granted("read", "prefix", ("",)), RangePermission.of("read", b"\0", b"\0")),
         # A command-line argument that is not UTF-8.
         (
             granted("read", "prefix", (os.fsdecode(b"/\xff"),)),
-            Permission.of("read", b"/\xff", b"0"),
+            RangePermission.of("read", b"/\xff", b"0"),
         ),
     ],
 )
-def test_grant_becomes_one_permission(grant: Permission, permission: Permission) -> None:
+def test_grant_becomes_one_permission(grant: RangePermission, permission: RangePermission) -> None:
     assert desired([grant]) == [permission]
 
 
@@ -77,8 +77,8 @@ def test_grants_on_the_same_keys_are_merged(first: str, second: str, access: str
     grants = [granted(first, "key", ("/k",)), granted(second, "key", ("/k",))]
     other = granted("read", "prefix", ("/k",))
     assert desired([*grants, other]) == [
-        Permission.of(access, b"/k"),
-        Permission.of("read", b"/k", b"/l"),
+        RangePermission.of(access, b"/k"),
+        RangePermission.of("read", b"/k", b"/l"),
     ]
 
 
@@ -95,9 +95,9 @@ def test_permissions_are_parsed_from_role() -> None:
         ]
     }
     assert parse_permissions(answer) == [
-        Permission.of("read", b"/a", b"/b"),
-        Permission.of("write", b"/c"),
-        Permission.of("readwrite", b"\0", b"\0"),
+        RangePermission.of("read", b"/a", b"/b"),
+        RangePermission.of("write", b"/c"),
+        RangePermission.of("readwrite", b"\0", b"\0"),
     ]
     assert parse_permissions({}) == []
 
@@ -121,14 +121,14 @@ def test_unreadable_role_raises_an_error(records: object) -> None:
     ],
 )
 def test_permission_is_shown_as_readable_text(span: tuple[bytes, ...], text: str) -> None:
-    permission = Permission.of("readwrite", *span)
+    permission = RangePermission.of("readwrite", *span)
     assert permission.described_span == text
     assert str(permission) == f"readwrite on {text}"
 
 
 def test_permission_request_encodes_keys_as_base64() -> None:
-    assert Permission("read", "/a").span_as_json() == {"key": "L2E="}
-    assert Permission.of("read", b"\0", b"\0").as_json() == {
+    assert RangePermission("read", "/a").span_as_json() == {"key": "L2E="}
+    assert RangePermission.of("read", b"\0", b"\0").as_json() == {
         "permType": "READ",
         "key": "AA==",
         "range_end": "AA==",

@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.advice.remedy import steps
-from etcd_component.agent.decide.unit_names import LoadedUnit, Use, conflict
+from etcd_component.agent.decide.unit_names import LoadedUnit, NameUse, conflict
 
 NAME = "etcd.service"
 VENDOR, LOCAL = f"/usr/lib/systemd/system/{NAME}", f"/etc/systemd/system/{NAME}"
@@ -12,17 +12,17 @@ VENDOR, LOCAL = f"/usr/lib/systemd/system/{NAME}", f"/etc/systemd/system/{NAME}"
 @pytest.mark.parametrize(
     ("unit", "use"),
     [
-        (LoadedUnit(NAME), Use.NONE),
-        (LoadedUnit(NAME, enablement="enabled"), Use.NONE),
-        (LoadedUnit(NAME, enablement="masked"), Use.NONE),
-        (LoadedUnit(NAME, enablement="masked", runs=True), Use.TAKEN),
-        (LoadedUnit(NAME, VENDOR, enablement="disabled"), Use.DORMANT),
-        (LoadedUnit(NAME, VENDOR, enablement="disabled", runs=True), Use.TAKEN),
-        (LoadedUnit(NAME, VENDOR, enablement="enabled"), Use.TAKEN),
-        (LoadedUnit(NAME, VENDOR, enablement="static"), Use.TAKEN),
-        (LoadedUnit(NAME, VENDOR, "etcd3.service", "disabled"), Use.TAKEN),
-        (LoadedUnit(NAME, LOCAL, enablement="disabled"), Use.TAKEN),
-        (LoadedUnit(NAME, f"/run/systemd/generator/{NAME}", enablement="generated"), Use.TAKEN),
+        (LoadedUnit(NAME), NameUse.NONE),
+        (LoadedUnit(NAME, enablement="enabled"), NameUse.NONE),
+        (LoadedUnit(NAME, enablement="masked"), NameUse.NONE),
+        (LoadedUnit(NAME, enablement="masked", runs=True), NameUse.TAKEN),
+        (LoadedUnit(NAME, VENDOR, enablement="disabled"), NameUse.DORMANT),
+        (LoadedUnit(NAME, VENDOR, enablement="disabled", runs=True), NameUse.TAKEN),
+        (LoadedUnit(NAME, VENDOR, enablement="enabled"), NameUse.TAKEN),
+        (LoadedUnit(NAME, VENDOR, enablement="static"), NameUse.TAKEN),
+        (LoadedUnit(NAME, VENDOR, "etcd3.service", "disabled"), NameUse.TAKEN),
+        (LoadedUnit(NAME, LOCAL, enablement="disabled"), NameUse.TAKEN),
+        (LoadedUnit(NAME, f"/run/systemd/generator/{NAME}", enablement="generated"), NameUse.TAKEN),
     ],
 )
 def test_only_a_unit_that_nothing_would_start_is_not_taken(unit, use):

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from etcd_component.agent.defrag import at_start
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import EtcdError, WrongPassword
 from etcd_component.model import Defrag
@@ -33,7 +33,7 @@ def postponement(etcd):
     """Run the timer, assert that it changes nothing, and return the reason that it records."""
     etcd.run(TICK)
     assert etcd.changes == []
-    return Record.load(etcd.paths).error
+    return DefragRecord.load(etcd.paths).error
 
 
 def test_the_member_is_defragmented_and_its_files_are_left_alone(etcd):
@@ -92,7 +92,7 @@ def test_an_alarm_that_outlasts_the_defragmentation_is_a_failure(etcd, terms, qu
     etcd.alarms, etcd.metrics[1] = [(1, "NOSPACE")], FULL
     for _ in range(2):
         etcd.refuses(TICK, "NOSPACE stays raised", after=["defragment"])
-        assert quota in Record.load(etcd.paths).error
+        assert quota in DefragRecord.load(etcd.paths).error
 
 
 def test_the_history_is_not_compacted_after_the_end_of_the_window(etcd):

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.defrag import job
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, ConnectionRefused
 from etcd_component.shared.io.output import Refusal
@@ -20,7 +20,7 @@ MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
 OWN, OTHER = (each.client_url for each in MEMBERS[:2])
 
 
-class Recorded(job.Job):
+class Recorded(job.DefragJob):
     def __init__(self, version="3.6.16"):
         self.client = SimpleNamespace(versions=lambda _: SimpleNamespace(server=version))
         self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], instance()
@@ -98,7 +98,7 @@ def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error
     run, steps = Recorded(), Mock()
     steps.defragment.side_effect = error
     run.record, run._request, run.client, run.session = (
-        Record(),
+        DefragRecord(),
         steps.defragment,
         Mock(),
         Mock(waits=Waits()),
@@ -106,9 +106,9 @@ def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error
     monkeypatch.setattr(job.at_start, "restart", steps.defragment)
     monkeypatch.setattr(job.files, "synchronize", steps.flush)
     monkeypatch.setattr(job.leader_zone, "take_back", Mock())
-    monkeypatch.setattr(Record, "save", Mock())
+    monkeypatch.setattr(DefragRecord, "save", Mock())
     with contextlib.suppress(Refusal):
-        job.Job._run(run, run.look(), needs_restart=needs_restart)
+        job.DefragJob._run(run, run.look(), needs_restart=needs_restart)
     assert [call[0] for call in steps.mock_calls] == ["defragment", "flush"]
     steps.flush.assert_called_with(run.instance.real / "member/snap")
 

@@ -4,11 +4,11 @@ import pytest
 
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.defrag import at_start
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.restart_lock import Turn
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import EtcdError
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.defrag.full_member import FULL, IN_USE, LOADED, SIZE
 from tests.unit.agent.fake_cluster import UNIT, listed
@@ -162,9 +162,9 @@ def test_a_member_without_metrics_is_not_taken_for_one_with_room(etcd):
 
 
 def test_a_learner_is_not_restarted_under_its_former_unit(etcd):
-    markers.note_adoption(etcd.paths, Adoption("ab"))
+    markers.note_adoption(etcd.paths, NodeAdoption("ab"))
     with pytest.raises(Refusal, match="not restarted before it is adopted"):
-        at_start.restart(etcd.instance, Client(etcd.paths.pki), 1)
+        at_start.restart(etcd.instance, EtcdClient(etcd.paths.pki), 1)
     assert etcd.changes == []
 
 

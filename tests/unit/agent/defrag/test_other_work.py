@@ -20,7 +20,7 @@ def defragment(machine, monkeypatch, marker):
     machine.configure("# Joined\n")
     machine.write(machine.paths.etc / marker, "1\n")
     monkeypatch.setattr(job, "Waiting", Mock(side_effect=TurnAsked))
-    work = job.Job.__new__(job.Job)
+    work = job.DefragJob.__new__(job.DefragJob)
     work.instance, work.session, work.own = Instance.load(machine.paths), Mock(alarms=list), None
     work.defragment(0, 1)
 

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.defrag import by_rule, on_request
-from etcd_component.agent.defrag.job import Job
-from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.job import DefragJob
+from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.runtime.frame import TimeLimit
 from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.waits import Waits
@@ -26,7 +26,7 @@ FRAGMENTED = answering("etcd-1", 1, size=GIB, in_use=1, quota=8 * GIB)
 DOWN = ObservedMember("etcd-2", 2, error="refused")
 
 
-class FakeJob(Job):
+class FakeJob(DefragJob):
     """The first of two voters. `others` is what the second one shows, look by look."""
 
     def __init__(self, paths, waits):
@@ -74,10 +74,10 @@ def node(machine, monkeypatch):
 
     monkeypatch.setattr(locking, "hold", hold)
     monkeypatch.setattr(systemd, "is_active", lambda _: True)
-    monkeypatch.setattr(by_rule, "Job", create)
-    monkeypatch.setattr(by_rule, "Client", lambda _: None)
+    monkeypatch.setattr(by_rule, "DefragJob", create)
+    monkeypatch.setattr(by_rule, "EtcdClient", lambda _: None)
     monkeypatch.setattr(by_rule, "_update", lambda _: by_rule.decide.Update(999, 999, False, False))
-    return SimpleNamespace(job=job, busy=busy, tick=tick, record=lambda: Record.load(paths))
+    return SimpleNamespace(job=job, busy=busy, tick=tick, record=lambda: DefragRecord.load(paths))
 
 
 def test_a_backup_that_fails_again_every_minute_does_not_starve_it(node):
@@ -99,7 +99,7 @@ def test_a_long_backup_postpones_it_and_is_named_only_if_work_is_due(node):
 def test_a_step_of_an_update_postpones_it(node):
     node.busy["etcd"] = 5
     node.tick()
-    assert (node.job.steps, node.record()) == ([], Record())
+    assert (node.job.steps, node.record()) == ([], DefragRecord())
 
 
 def test_it_does_not_wait_at_the_gate_for_a_voter_that_is_down(node):

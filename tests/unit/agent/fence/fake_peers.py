@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host
 from etcd_component.etcd_api.errors import ConnectTimeout
@@ -34,9 +34,9 @@ def network(monkeypatch):
             raise ConnectTimeout("no connection")
         return answers[peer_url]
 
-    monkeypatch.setattr(Client, "membership", membership)
+    monkeypatch.setattr(EtcdClient, "membership", membership)
     monkeypatch.setattr(
-        Client, "probe", lambda _, at: PeerState(FORMED if at in answers else UNREACHABLE)
+        EtcdClient, "probe", lambda _, at: PeerState(FORMED if at in answers else UNREACHABLE)
     )
     return answers
 

@@ -10,7 +10,7 @@ import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
 from etcd_component.agent.decide.node_state import Replaced
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import callers, check, record, returning, unit, watch
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.options import PeerOptions
@@ -93,7 +93,7 @@ def test_a_member_that_gets_the_restored_data_during_a_check_keeps_running(
 
 def test_members_that_joined_later_are_asked_too(machine, member, network):
     network[url(1)] = serving(FOUNDED, 1, 2, 5)
-    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    watch.check_once(member, check.Poll(EtcdClient(machine.paths.pki)))
     assert not machine.systemctl_calls
     network[url(5)] = serving(restored(1, seed=5), 5)
     assert not starts(machine, member)
@@ -101,8 +101,10 @@ def test_members_that_joined_later_are_asked_too(machine, member, network):
 
 def test_a_hanging_peer_is_neither_awaited_nor_asked_twice(machine, monkeypatch):
     asked, release = [], threading.Event()
-    monkeypatch.setattr(Client, "membership", lambda *call: (asked.append(call), release.wait()))
-    poll = check.Poll(Client(machine.paths.pki), seconds=0.05)
+    monkeypatch.setattr(
+        EtcdClient, "membership", lambda *call: (asked.append(call), release.wait())
+    )
+    poll = check.Poll(EtcdClient(machine.paths.pki), seconds=0.05)
     assert [poll.ask([Peer("etcd-2", url(2))]) for _ in range(2)] == [{}, {}]
     release.set()
     assert len(asked) <= 1
@@ -223,8 +225,8 @@ def test_the_service_stops_a_running_member_that_is_too_slow_to_answer(
 
 def test_the_service_leaves_a_stopped_member_alone(machine, member, monkeypatch):
     markers.note_replaced(machine.paths, Replaced(FOUNDED, 1, "etcd-3"))
-    monkeypatch.setattr(Client, "membership", Mock(side_effect=ConnectionRefused("refused")))
-    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    monkeypatch.setattr(EtcdClient, "membership", Mock(side_effect=ConnectionRefused("refused")))
+    watch.check_once(member, check.Poll(EtcdClient(machine.paths.pki)))
     assert not machine.systemctl_calls
 
 

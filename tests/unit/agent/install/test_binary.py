@@ -9,7 +9,7 @@ from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import download
 from etcd_component.agent.upgrade import snapshot
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
@@ -143,7 +143,7 @@ def adopting(joined, etcd):
     joined.install_etcd("usr/bin", VERSION)
     shutil.rmtree(paths.SOFTWARE)
     markers.forget_membership(joined.paths)
-    record = Adoption("ab", unit=UNIT, program=f"{joined.root}/usr/bin/etcd", version=VERSION)
+    record = NodeAdoption("ab", unit=UNIT, program=f"{joined.root}/usr/bin/etcd", version=VERSION)
     markers.note_adoption(joined.paths, record)
     return joined
 
@@ -180,7 +180,7 @@ def test_later_release_is_installed_without_running_the_former_programs(adopting
 
 
 def test_programs_of_a_member_from_another_stack_are_not_taken_for_a_former_units(joined):
-    markers.note_adoption(joined.paths, Adoption("ab", origin="ours", version=VERSION))
+    markers.note_adoption(joined.paths, NodeAdoption("ab", origin="ours", version=VERSION))
     assert not adoption.copy_programs(node_state.read(joined.paths), VERSION)
 
 

@@ -13,7 +13,7 @@ from etcd_component.agent.report import services
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.model.resource_names import SERVICE_STEPS
-from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
+from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import Paths
@@ -265,7 +265,7 @@ def test_adoption_writes_through_no_link_of_the_former_user(system, found):
 
 @pytest.mark.root
 def test_interrupted_switch_goes_on_only_with_the_same_settings(joined, etcd, found):
-    record = Adoption(f"{running.CLUSTER_ID:x}", SWITCHING, unit=UNIT)
+    record = NodeAdoption(f"{running.CLUSTER_ID:x}", SWITCHING, unit=UNIT)
     markers.note_adoption(joined.paths, record)
     joined.refuses(claim(joined, "--client-port 2479"), "is being adopted with other settings")
     found.clear()
@@ -284,7 +284,7 @@ def test_former_stack_cannot_take_its_member_back(joined, found):
 
 def test_member_that_another_stack_is_adopting_is_not_inspected(joined, monkeypatch):
     monkeypatch.setattr(discover, "members", lambda: pytest.fail("it is inspected"))
-    markers.note_adoption(joined.paths, Adoption("ab"))
+    markers.note_adoption(joined.paths, NodeAdoption("ab"))
     joined.refuses(claim(joined, "--owner theirs --name etcd-7 --adopt ff"), "another stack")
 
 

@@ -15,10 +15,10 @@ from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, data_owner, drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.members.version import Change
+from etcd_component.shared.members.version import VersionChange
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.shared.protocol.sections import join_sections, sections
 from tests.unit import databases
@@ -109,7 +109,7 @@ def test_peer_port_change_is_recorded_and_excludes_a_version_change(machine: Mac
             machine.paths,
             node_state.read(machine.paths),
             port,
-            Change("etcd-1", "3.5.35", "3.6.16"),
+            VersionChange("etcd-1", "3.5.35", "3.6.16"),
         )
     assert not machine.paths.former_peer_url.exists()
     configure._refuse_another_member(machine.paths, node_state.read(machine.paths), port, None)
@@ -264,7 +264,7 @@ def test_restore_is_refused_before_any_stop_if_the_data_cannot_be_moved(joined):
 
 def test_former_unit_is_unchanged_until_the_switch(joined):
     joined.write(joined.paths.unit_file, THEIR_UNIT)
-    markers.note_adoption(joined.paths, Adoption("ab", unit=UNIT))
+    markers.note_adoption(joined.paths, NodeAdoption("ab", unit=UNIT))
     joined.run("config", declared(joined))
     assert joined.paths.unit_file.read_text() == THEIR_UNIT
     assert joined.machine.systemctl_calls == []

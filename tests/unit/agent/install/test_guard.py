@@ -14,7 +14,7 @@ from etcd_component.agent.member import next_start
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.system import host
-from etcd_component.shared.adoption.adoption_record import SWITCHED, Adoption
+from etcd_component.shared.adoption.adoption_record import SWITCHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from tests.processes import needs_proc
@@ -202,10 +202,10 @@ def test_data_stays_if_the_snapshot_would_be_inside_it(node):
 def test_member_may_leave_once_its_adoption_has_finished(node, capsys):
     run("adopted")
     assert "has no adoption to finish" in capsys.readouterr().out
-    markers.note_adoption(node.paths, Adoption("ab", unit="former.service"))
+    markers.note_adoption(node.paths, NodeAdoption("ab", unit="former.service"))
     with pytest.raises(Refusal, match=r"still belongs to its former unit former\.service"):
         run("adopted")
-    markers.note_adoption(node.paths, Adoption("ab").at(SWITCHED))
+    markers.note_adoption(node.paths, NodeAdoption("ab").at(SWITCHED))
     assert "cannot leave while the adoption has not finished" in refusal("leave")
     run("adopted")
     assert refusal("leave") == ""
@@ -250,7 +250,7 @@ def test_member_that_a_refused_destroy_has_unguarded_goes_only_with_its_cluster(
     [
         lambda node: markers.note_left(node.paths, []),
         lambda node: node.configure("initial-cluster-state: new\n"),
-        lambda node: markers.note_adoption(node.paths, Adoption("ab", unit="former.service")),
+        lambda node: markers.note_adoption(node.paths, NodeAdoption("ab", unit="former.service")),
         lambda node: markers.begin_takeover(node.paths),
     ],
     ids=["left", "never joined", "handed back", "given back"],
@@ -262,7 +262,7 @@ def test_removal_check_passes_if_no_member_would_be_erased(node, prepare, capsys
 
 
 def test_removal_check_believes_the_cluster_over_the_files_of_the_node(node, monkeypatch):
-    monkeypatch.setattr(guard.Client, "fault", lambda _: "")
+    monkeypatch.setattr(guard.EtcdClient, "fault", lambda _: "")
     monkeypatch.setattr(guard, "is_unknown_to_peers", lambda *_: True)
     run("removal-check")
 

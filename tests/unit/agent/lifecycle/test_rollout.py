@@ -16,7 +16,7 @@ from etcd_component.agent.runtime.options import RolloutOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import AnswerTimeout, CertificateRefused, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
-from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
+from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.gate import Pass
@@ -445,7 +445,7 @@ def test_a_member_is_restarted_once(etcd):
 
 
 def test_a_member_of_a_former_unit_is_not_restarted(etcd):
-    markers.note_adoption(etcd.paths, Adoption("ab", SWITCHING))
+    markers.note_adoption(etcd.paths, NodeAdoption("ab", SWITCHING))
     etcd.refuses("rollout", "belongs to its former unit")
 
 

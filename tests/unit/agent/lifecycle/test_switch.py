@@ -10,7 +10,7 @@ from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
     RETURNING,
     SWITCHING,
-    Adoption,
+    NodeAdoption,
 )
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.adopting import join, switched
@@ -44,7 +44,7 @@ def test_other_data_is_not_switched(machine, switched, cluster_id, adopt, messag
 # ---- the whole command
 
 FORMER = "former.service"
-RECORD = Adoption("ab", unit=FORMER, user="etcd", version=VERSION)
+RECORD = NodeAdoption("ab", unit=FORMER, user="etcd", version=VERSION)
 SWITCHES = [f"stop {FORMER}", "start"]
 
 

@@ -17,7 +17,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.paths import Paths
@@ -43,7 +43,7 @@ GOLDEN = Path(__file__).parents[2] / "golden"
 def test_stages(machine, stage, is_pending, awaits_switch):
     machine.configure(JOINED)
     machine.write(machine.paths.claim, "owner=us\nname=etcd-1\n")
-    markers.note_adoption(machine.paths, Adoption("ab").at(stage))
+    markers.note_adoption(machine.paths, NodeAdoption("ab").at(stage))
     assert node_state.read(machine.paths).awaits_switch == awaits_switch
     assert ("adoption has not finished" in refusal("leave")) == is_pending
 
@@ -59,14 +59,14 @@ def test_the_data_of_an_adopted_member_is_never_discarded_as_a_failed_attempt(ma
     machine.configure()
     instance = Instance.load(machine.paths)
     assert failed_join.objection(instance, node_state.read(instance.paths)) == ""
-    markers.note_adoption(machine.paths, Adoption("ab"))
+    markers.note_adoption(machine.paths, NodeAdoption("ab"))
     assert failed_join.objection(instance, node_state.read(instance.paths)) != ""
 
 
 def test_the_former_unit_is_not_started_without_data(machine):
     machine.configure(JOINED)
     with pytest.raises(Refusal, match="could bootstrap a new cluster"):
-        former_unit.put_back(Instance.load(machine.paths), Adoption("ab", unit="etcd.service"))
+        former_unit.put_back(Instance.load(machine.paths), NodeAdoption("ab", unit="etcd.service"))
     assert machine.systemctl_calls == []
 
 
@@ -100,7 +100,7 @@ def test_former_files_are_restored_unless_the_former_tool_has_written_newer_ones
         machine.write(path, "former")
     key.chmod(0o640)
     link.symlink_to("k")
-    record = Adoption("ab", former_files=[str(path) for path in (unit, key, link, conf)])
+    record = NodeAdoption("ab", former_files=[str(path) for path in (unit, key, link, conf)])
     former_files.keep(machine.paths, record)
     assert machine.paths.former.stat().st_mode & 0o077 == 0
 
@@ -161,17 +161,17 @@ def test_a_directory_that_another_user_has_made_in_etc_is_refused(machine):
 def test_the_former_unit_is_not_started_with_the_data_of_a_member_that_has_left(etcd):
     markers.note_left(etcd.paths, [])
     with pytest.raises(Refusal, match="holds no member of the cluster"):
-        former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="etcd"))
+        former_unit.put_back(etcd.instance, NodeAdoption("ab", unit=UNIT, user="etcd"))
     assert etcd.changes == []
 
 
 def test_a_unit_with_the_same_name_and_user_comes_back_in_one_restart(etcd):
-    former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="etcd"))
+    former_unit.put_back(etcd.instance, NodeAdoption("ab", unit=UNIT, user="etcd"))
     assert etcd.changes == ["restart"]
 
 
 def test_the_former_etcd_of_another_user_is_not_stopped_once_it_runs_again(etcd):
     etcd.machine.command = ["/usr/bin/etcd"]
     owners = {str(etcd.data): [os.getuid(), os.getgid(), 0o700]}
-    former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="kube", owners=owners))
+    former_unit.put_back(etcd.instance, NodeAdoption("ab", unit=UNIT, user="kube", owners=owners))
     assert etcd.changes == []

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.fence import record as fence_record
 from etcd_component.agent.member import divergence
-from etcd_component.shared.members.divergence import History, evidence, overwritten
+from etcd_component.shared.members.divergence import DataHistory, evidence, overwritten
 from tests.unit import databases
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fence.fake_peers import FOUNDED, member, network, serving, url
@@ -15,24 +15,24 @@ from tests.unit.agent.wal_files import STATE, entry, frame, metadata, record
 
 __all__ = ["machine", "member", "network"]
 
-OWN = History(committed=50, revision=30, compacted=-1, checksum=7)
+OWN = DataHistory(committed=50, revision=30, compacted=-1, checksum=7)
 
 
 @pytest.mark.parametrize(
     ("theirs", "shown"),
     [
         (OWN, ""),
-        (History(), ""),
-        (History(90, 70, -1, 7), ""),
-        (History(90, 70, 20, 8), ""),
-        (History(90, 29, -1, 8), "it is at revision 30, they are at 29"),
-        (History(49), "it has committed Raft entry 50, they are at 49"),
-        (History(90, 70, -1, 8), "up to revision 30 they have other writes"),
+        (DataHistory(), ""),
+        (DataHistory(90, 70, -1, 7), ""),
+        (DataHistory(90, 70, 20, 8), ""),
+        (DataHistory(90, 29, -1, 8), "it is at revision 30, they are at 29"),
+        (DataHistory(49), "it has committed Raft entry 50, they are at 49"),
+        (DataHistory(90, 70, -1, 8), "up to revision 30 they have other writes"),
     ],
 )
 def test_evidence_of_lost_writes(theirs, shown):
     assert evidence(OWN, theirs) == shown
-    assert evidence(History(), theirs) == ""
+    assert evidence(DataHistory(), theirs) == ""
 
 
 def test_entries_that_were_never_committed_do_not_count(tmp_path):
@@ -80,9 +80,9 @@ def test_a_member_that_serves_is_compared_with_the_majority(
     databases.write_member(member.data / "member")
 
     def hashed(_, at, revision=0):
-        return History(None, len(writes[at]), -1, hash(writes[at][: revision or None]))
+        return DataHistory(None, len(writes[at]), -1, hash(writes[at][: revision or None]))
 
-    monkeypatch.setattr(divergence.Client, "history", hashed)
+    monkeypatch.setattr(divergence.EtcdClient, "history", hashed)
     assert bool(divergence.look(member, SimpleNamespace(is_active=True))) == differs
 
 
@@ -94,8 +94,8 @@ def test_a_member_is_compared_with_those_that_joined_after_its_last_rollout(
     machine.write(machine.paths.known_peers, "")
     network.update({url(seq): serving(FOUNDED, 1, 2, 3) for seq in (2, 3)})
     fence_record.note_members(member.paths, cluster_id, network[url(2)].members)
-    monkeypatch.setattr(divergence.Client, "history", lambda *_: History())
-    monkeypatch.setattr(divergence.Client, "takes_part", lambda *_: True)
-    monkeypatch.setattr(divergence.Client, "metric", lambda *_: 73)
+    monkeypatch.setattr(divergence.EtcdClient, "history", lambda *_: DataHistory())
+    monkeypatch.setattr(divergence.EtcdClient, "takes_part", lambda *_: True)
+    monkeypatch.setattr(divergence.EtcdClient, "metric", lambda *_: 73)
     found = divergence.look(member, SimpleNamespace(is_active=False), wal.Log(committed=86))
     assert found == ("it has committed Raft entry 86, they are at 73" if is_found else "")

@@ -1,6 +1,6 @@
 """The leadership moves to its zone only if it is elsewhere, and only to a healthy voter."""
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import leader_zone
 from etcd_component.agent.runtime import preferred_leaders
 from tests.unit.agent.fake_etcd import session
@@ -39,7 +39,7 @@ def test_the_zone_is_recorded_until_it_is_removed(etcd):
 
 def test_a_member_of_the_zone_takes_the_leadership_back_after_a_pause(etcd):
     etcd.run("leader-zone", voters=("etcd-1",))
-    root = session(Client(etcd.paths.pki))
+    root = session(EtcdClient(etcd.paths.pki))
     root.choose_near(etcd.instance)
     leader_zone.take_back(etcd.instance, root)
     assert etcd.leader == 1

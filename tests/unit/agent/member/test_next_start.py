@@ -12,13 +12,13 @@ from etcd_component.agent.member import data_check, installation_check, next_sta
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import permissions
-from etcd_component.agent.system.privileges import User
-from etcd_component.shared.members.next_start import DATA, Obstacle
+from etcd_component.agent.system.privileges import UnixUser
+from etcd_component.shared.members.next_start import DATA, StartObstacle
 from tests.unit.agent.wal_files import entry, frame, metadata, record, varint
 from tests.unit.databases import write_member
 
 FIRST, SECOND, LAST = (f"wal/{number:016x}-{10 * number:016x}.wal" for number in range(3))
-GONE = Obstacle(DATA, "its WAL is gone")
+GONE = StartObstacle(DATA, "its WAL is gone")
 
 
 def snapshot(index):
@@ -140,8 +140,8 @@ def installed(machine, member, monkeypatch):
     machine.write(
         machine.paths.settings, f"a: key={key},b\nlisten-peer-urls: https://127.0.0.1:1\n"
     )
-    monkeypatch.setattr(installation_check, "Client", lambda _: SimpleNamespace(fault=str))
-    monkeypatch.setattr(installation_check, "_user", lambda _: User(os.getuid(), os.getgid()))
+    monkeypatch.setattr(installation_check, "EtcdClient", lambda _: SimpleNamespace(fault=str))
+    monkeypatch.setattr(installation_check, "_user", lambda _: UnixUser(os.getuid(), os.getgid()))
     return lambda: [*installation_check.look(Instance.load(machine.paths), 0, program)]
 
 
@@ -166,7 +166,7 @@ def test_broken_installation_is_seen(machine, installed, script, words):
     [
         ("_user", Mock(side_effect=KeyError), "the user or the group etcd is missing"),
         ("_is_gone", lambda _: True, "lacks the listen address 127.0.0.1"),
-        ("Client", Mock(), "cannot be used"),
+        ("EtcdClient", Mock(), "cannot be used"),
         ("permissions", Mock(denies=lambda *_: False), "chattr -ia"),
     ],
 )
@@ -181,5 +181,5 @@ def test_only_the_bits_of_the_users_class_count(tmp_path):
     file.touch()
     file.chmod(0o604)
     uid, gid = file.stat().st_uid, file.stat().st_gid
-    users = User(uid, gid), User(uid + 1, gid + 1, (gid,)), User(uid + 1, gid + 1)
+    users = UnixUser(uid, gid), UnixUser(uid + 1, gid + 1, (gid,)), UnixUser(uid + 1, gid + 1)
     assert [permissions.denies(file, user, os.R_OK) for user in users] == [False, True, False]

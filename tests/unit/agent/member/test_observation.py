@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.etcd import survey
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.observe import clock_of
 from etcd_component.agent.member import gate
 from etcd_component.agent.system.waits import Waits
@@ -332,4 +332,4 @@ def test_versions_of_other_voters_are_queried() -> None:
 def test_clock_is_unknown_from_an_answer_without_a_date(etcd, monkeypatch):
     monkeypatch.setattr(Connection, "get_with_header", lambda *_: ({}, ""))
     with pytest.raises(UnexpectedAnswer, match="without a date"):
-        clock_of(Client(etcd.paths.pki), member(2))
+        clock_of(EtcdClient(etcd.paths.pki), member(2))

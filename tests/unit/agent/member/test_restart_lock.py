@@ -50,7 +50,7 @@ def runs(machine, monkeypatch):
     now, counters = [0.0], {url: Counter() for url in URLS}
     monkeypatch.setattr(time, "monotonic", lambda: now[-1])
     monkeypatch.setattr(time, "sleep", lambda seconds: now.append(now[-1] + seconds))
-    monkeypatch.setattr(restart_lock, "Client", lambda _: Link(counters))
+    monkeypatch.setattr(restart_lock, "EtcdClient", lambda _: Link(counters))
     monkeypatch.setattr(restart_lock, "for_each", lambda function, items: [*map(function, items)])
     monkeypatch.setattr(Turn, "_keep", lambda _: None)
     return [Turn(replace(instance(), name=each.name), 0) for each in MEMBERS]

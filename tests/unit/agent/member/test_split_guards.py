@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import gate, split_brain, start
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.waits import Waits
@@ -41,7 +41,7 @@ def test_neither_side_is_changed(etcd, odd, command, options):
 
 def test_the_gate_without_a_login_counts_no_voter_of_another_side(etcd):
     force(etcd, 3)
-    run, client = SimpleNamespace(waits=Waits()), Client(etcd.paths.pki)
+    run, client = SimpleNamespace(waits=Waits()), EtcdClient(etcd.paths.pki)
     with pytest.raises(Refusal, match=SPLIT):
         gate.await_others(run, etcd.instance, client, FreeTurn(), "restarted")
 

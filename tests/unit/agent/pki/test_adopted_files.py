@@ -15,7 +15,7 @@ from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import PigstyOptions, TlsOptions
 from etcd_component.agent.system.waits import Waits
-from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.pki import certificates
@@ -61,7 +61,7 @@ def shared() -> dict[str, str]:
 
 def adopt(machine: Machine, stage: str, file: Path | str = "") -> None:
     markers.note_adoption(
-        machine.paths, Adoption("1", stage, cert_file=str(file), key_file=str(file))
+        machine.paths, NodeAdoption("1", stage, cert_file=str(file), key_file=str(file))
     )
 
 

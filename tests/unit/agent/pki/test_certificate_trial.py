@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.pki.certificate_trial import check_new_certificate
 from etcd_component.agent.runtime import node_state
@@ -68,13 +68,13 @@ def cluster(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Cluster:
     machine.unit = dataclasses.replace(machine.unit, active="active")
     fake = Cluster(machine)
 
-    def members(_client: Client, url: str) -> tuple[Member, ...]:
+    def members(_client: EtcdClient, url: str) -> tuple[Member, ...]:
         assert url == OWN
         if fake.members is None:
             raise ConnectionRefused("connection refused")
         return fake.members
 
-    monkeypatch.setattr(Client, "members", members)
+    monkeypatch.setattr(EtcdClient, "members", members)
     monkeypatch.setattr(certificate_trial, "_attempt", fake.attempt)
     monkeypatch.setattr(certificate_trial, "_PAUSE", 0)
     return fake

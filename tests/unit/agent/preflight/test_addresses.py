@@ -4,14 +4,14 @@ import socket
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Use
+from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.decide.node_state import JOINED, NodeState
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.preflight import network, ownership
 from etcd_component.agent.preflight import subject as subjects
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host, tcp
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from tests.unit.agent.claims import CLAIM, subject
 
 PRIMARY, SECONDARY, PUBLIC = "10.0.0.1", "10.0.0.5", "192.0.2.1"
@@ -58,11 +58,11 @@ def test_a_running_member_is_only_warned(monkeypatch):
 @pytest.mark.parametrize(
     ("address", "listen", "kind"),
     [
-        (PUBLIC, "", Finding),
-        (PUBLIC, PRIMARY, Finding),
+        (PUBLIC, "", MachineFinding),
+        (PUBLIC, PRIMARY, MachineFinding),
         (PUBLIC, "0.0.0.0", Remark),
         (PUBLIC, "::", Remark),
-        ("lb", "", Finding),
+        ("lb", "", MachineFinding),
         ("lb", PRIMARY, Remark),
     ],
 )
@@ -107,7 +107,7 @@ def test_a_new_address_needs_the_data(tmp_path, monkeypatch, claimed, record, ha
     if has_wal:
         (tmp_path / "member/wal/0.wal").mkdir(parents=True)
     moved = subject(
-        tmp_path, claimed=claimed, holding=Use.OURS, address=SECONDARY, moved_from=PRIMARY
+        tmp_path, claimed=claimed, holding=MachineUse.OURS, address=SECONDARY, moved_from=PRIMARY
     )
     assert (not [*ownership.moved_data(moved)]) is passes
 

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Use
+from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.preflight.subject import Subject, former_instance
 from etcd_component.agent.runtime import node_state
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from tests.unit.agent.claims import CLAIM, OPTIONS
 from tests.unit.agent.fake_machine import Machine, machine
 
@@ -20,18 +20,18 @@ def test_state_of_former_instance_is_unknown_without_certificate(machine: Machin
     """Its peers cannot be queried without a certificate, so it may still be a member."""
     machine.configure("membership\n")
     machine.write(machine.paths.pki / "server.key", "broken")
-    assert former_instance(machine.paths, node_state.read(machine.paths), "") == Use.UNKNOWN
+    assert former_instance(machine.paths, node_state.read(machine.paths), "") == MachineUse.UNKNOWN
 
 
 @pytest.mark.parametrize(
     ("options", "holding", "flags"),
     [
-        ({}, Use.OURS, set()),
-        ({"cluster": "other"}, Use.FREE, set()),
-        ({"name": "etcd-2"}, Use.NEVER_JOINED, {"replaces"}),
-        ({"peer_port": 1}, Use.OURS, {"differs_from_claim", "is_corrected"}),
-        ({"owner": "new"}, Finding, {"is_occupied"}),
-        ({"owner": "new", "adopt": "ab"}, Use.OURS, {"succeeds"}),
+        ({}, MachineUse.OURS, set()),
+        ({"cluster": "other"}, MachineUse.FREE, set()),
+        ({"name": "etcd-2"}, MachineUse.NEVER_JOINED, {"replaces"}),
+        ({"peer_port": 1}, MachineUse.OURS, {"differs_from_claim", "is_corrected"}),
+        ({"owner": "new"}, MachineFinding, {"is_occupied"}),
+        ({"owner": "new", "adopt": "ab"}, MachineUse.OURS, {"succeeds"}),
     ],
 )
 def test_subject_is_compared_with_the_claim(machine: Machine, options, holding, flags) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Use
+from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
@@ -32,16 +32,16 @@ from etcd_component.agent.system import host, privileges, tcp
 from etcd_component.agent.system.host import Mount
 from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, Remark
 from tests.unit.agent.claims import CLAIM, OPTIONS, subject
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 
-def problems(findings: Iterable[Finding | Remark]) -> list[str]:
+def problems(findings: Iterable[MachineFinding | Remark]) -> list[str]:
     return [
-        finding.problem if isinstance(finding, Finding) else f"({finding.text})"
+        finding.problem if isinstance(finding, MachineFinding) else f"({finding.text})"
         for finding in findings
     ]
 
@@ -60,18 +60,22 @@ def set_joined(monkeypatch: pytest.MonkeyPatch) -> Callable[[bool], None]:
 @pytest.mark.parametrize(
     ("claimed", "holding", "options", "ours"),
     [
-        (CLAIM, Use.OURS, {}, True),
-        (CLAIM, Use.OURS, {"owner": ""}, True),
-        (CLAIM, Use.NEVER_JOINED, {"name": "etcd-2"}, True),
-        (CLAIM, Use.FREE, {"name": "etcd-2"}, False),
-        (CLAIM, Finding("", ""), {"name": "etcd-2"}, False),
-        (CLAIM, Use.OURS, {"owner": "other"}, False),
-        (replace(CLAIM, data="/srv"), Use.OURS, {}, False),
-        (None, Use.FREE, {}, False),
+        (CLAIM, MachineUse.OURS, {}, True),
+        (CLAIM, MachineUse.OURS, {"owner": ""}, True),
+        (CLAIM, MachineUse.NEVER_JOINED, {"name": "etcd-2"}, True),
+        (CLAIM, MachineUse.FREE, {"name": "etcd-2"}, False),
+        (CLAIM, MachineFinding("", ""), {"name": "etcd-2"}, False),
+        (CLAIM, MachineUse.OURS, {"owner": "other"}, False),
+        (replace(CLAIM, data="/srv"), MachineUse.OURS, {}, False),
+        (None, MachineUse.FREE, {}, False),
     ],
 )
 def test_claim_decides_whether_instance_is_ours(
-    claimed: claim_file.Claim | None, holding: Use | Finding, options: dict[str, str], *, ours: bool
+    claimed: claim_file.Claim | None,
+    holding: MachineUse | MachineFinding,
+    options: dict[str, str],
+    *,
+    ours: bool,
 ) -> None:
     assert subject(claimed=claimed, holding=holding, **options).is_ours == ours
 
@@ -186,7 +190,9 @@ def test_ports_must_be_free_or_used_by_own_etcd(
     monkeypatch: pytest.MonkeyPatch, holder: str | None, count: int, *, ours: bool
 ) -> None:
     monkeypatch.setattr(host, "holder_of_port", lambda *_: holder)
-    instance = subject(claimed=CLAIM if ours else None, holding=Use.OURS if ours else Use.FREE)
+    instance = subject(
+        claimed=CLAIM if ours else None, holding=MachineUse.OURS if ours else MachineUse.FREE
+    )
     assert len(problems(network.ports(instance))) == count
 
 
@@ -198,7 +204,7 @@ def test_instance_that_occupies_machine_is_reported_once(
     record = {"cluster": "etcd", "name": "etcd-1", "owner": "theirs"}
     monkeypatch.setattr(data_owner, "read", lambda _: record)
     claimed = replace(CLAIM, owner="theirs", data=str(tmp_path))
-    occupied = subject(tmp_path, claimed=claimed, holding=Finding("theirs", ""))
+    occupied = subject(tmp_path, claimed=claimed, holding=MachineFinding("theirs", ""))
     checks = (ownership.holder, network.ports, ownership.data)
     assert [problem for check in checks for problem in problems(check(occupied))] == ["theirs"]
     # Data of a third instance are reported as another problem.
@@ -249,7 +255,7 @@ def test_visited_paths_include_links_and_their_targets(tmp_path: Path) -> None:
 
 
 def deny_access(monkeypatch: pytest.MonkeyPatch, *denied: Path) -> None:
-    def run_as(_who: privileges.User, do: Callable[[], str]) -> str:
+    def run_as(_who: privileges.UnixUser, do: Callable[[], str]) -> str:
         return do()
 
     monkeypatch.setattr(privileges, "run_as", run_as)
@@ -382,7 +388,7 @@ def test_data_directory_in_memory_is_refused_before_join(
     monkeypatch.setattr(host, "file_system_type", lambda _: file_system)
     result = list(disk.kind(subject()))
     assert len(result) == (file_system in {"tmpfs", "ramfs"})
-    assert all(isinstance(finding, Remark if has_joined else Finding) for finding in result)
+    assert all(isinstance(finding, Remark if has_joined else MachineFinding) for finding in result)
 
 
 @pytest.mark.parametrize(

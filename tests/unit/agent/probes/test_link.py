@@ -85,9 +85,9 @@ def test_lost_packets_are_no_limit(losses):
 )
 def test_rejection_is_not_taken_for_a_stopped_etcd(tmp_path, monkeypatch, no_links, second, kind):
     monkeypatch.setattr(client, "_is_rejected", no_links.is_rejected)
-    monkeypatch.setattr(client.Client, "connection", Mock(side_effect=ConnectionRefused()))
+    monkeypatch.setattr(client.EtcdClient, "connection", Mock(side_effect=ConnectionRefused()))
     monkeypatch.setattr(tcp, "handshake", lambda *_: tcp.Handshake(second))
-    assert client.Client(tmp_path).probe("https://127.0.0.1:2380").kind == kind
+    assert client.EtcdClient(tmp_path).probe("https://127.0.0.1:2380").kind == kind
 
 
 def test_refused_port_beside_an_open_one_is_tried_again(etcd, monkeypatch, no_links):
@@ -123,7 +123,7 @@ def test_failed_login_of_a_member_that_is_cut_off_names_the_cut(etcd, monkeypatc
     monkeypatch.setattr(network, "links_to", lambda *_: dropped)
     monkeypatch.setattr(network, "_age", lambda _: 0)
     monkeypatch.setattr(network.host, "own_addresses", lambda: ["10.0.0.1"])
-    monkeypatch.setattr(client.Client, "metrics", lambda *_: "")
+    monkeypatch.setattr(client.EtcdClient, "metrics", lambda *_: "")
     monkeypatch.setattr(survey, "PROBES", {"network": network.look})
     etcd.fail("auth/authenticate")
     with pytest.raises(Symptom, match="login as root failed") as raised:

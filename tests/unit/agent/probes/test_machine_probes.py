@@ -11,12 +11,17 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.probes import data_disk, ending, etcd_process, flushes, runner, survey
-from etcd_component.agent.probes.target import Target
+from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import formats, frame
 from etcd_component.agent.system import detached, host, systemd
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.machine_readings import DataDisk, Flushes, Process, TrialWrite
+from etcd_component.shared.diagnosis.machine_readings import (
+    DataDisk,
+    EtcdProcess,
+    Flushes,
+    TrialWrite,
+)
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files, write_errors
@@ -40,7 +45,7 @@ def target(machine, monkeypatch):
     machine.configure()
     machine.unit = replace(machine.unit, active="active", sub="running", main_pid=7)
     monkeypatch.setattr(host, "PROC", machine.root / "proc")
-    return Target.find(machine.paths)
+    return ProbeTarget.find(machine.paths)
 
 
 def test_each_reading_has_its_probe(no_probes):
@@ -76,7 +81,7 @@ def test_a_detached_function_returns_raises_or_is_missed():
 
 @pytest.mark.parametrize("error", [Symptom("no login", "Guess"), ApiError("x"), frame.TimeLimit()])
 def test_a_failed_step_names_the_cause_first(target, start, monkeypatch, error):
-    monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(systemd, "journal", lambda *_: "")
     survey.PROBES["flushes"] = lambda _: Flushes(10, 2)
     assert "disk is slow" not in start(ROLLOUT)[1]
@@ -118,7 +123,7 @@ def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
 def test_only_a_preflight_writes_and_only_to_a_mounted_disk(joined, monkeypatch):
     write = Mock(return_value=2)
     monkeypatch.setattr(data_disk, "synchronous_write", write)
-    member = Target.find(joined.paths)
+    member = ProbeTarget.find(joined.paths)
     preflight = replace(member, is_preflight=True)
     assert data_disk.trial_write(preflight) == TrialWrite(str(member.data), 2)
     assert data_disk.trial_write(member) == TrialWrite()
@@ -158,7 +163,9 @@ def log(target, monkeypatch):
     monkeypatch.setattr(flushes, "time", SimpleNamespace(monotonic=lambda: log.now, sleep=sleep))
     monkeypatch.setattr(flushes, "advance_log", append)
     monkeypatch.setattr(
-        flushes.Client, "metrics", lambda *_: f"{name}_count {log.count}\n{name}_sum {log.total}\n"
+        flushes.EtcdClient,
+        "metrics",
+        lambda *_: f"{name}_count {log.count}\n{name}_sum {log.total}\n",
     )
     return log
 
@@ -179,8 +186,8 @@ def test_a_request_that_was_lost_does_not_hide_a_slow_disk(target, log):
 
 
 def test_metrics_that_come_late_do_not_turn_the_history_into_a_reading(target, log, monkeypatch):
-    metrics, answers = flushes.Client.metrics, iter([""])
-    monkeypatch.setattr(flushes.Client, "metrics", lambda *_: next(answers, metrics()))
+    metrics, answers = flushes.EtcdClient.metrics, iter([""])
+    monkeypatch.setattr(flushes.EtcdClient, "metrics", lambda *_: next(answers, metrics()))
     log.coming = [1.5, 1.5]
     assert flushes.look(target) == Flushes(2, 3)
 
@@ -258,10 +265,10 @@ def test_the_state_and_the_limits_of_the_process_are_read(target, machine, monke
         "groups/etcd.service/memory.max": "600\n",
     }.items():
         machine.write(machine.root / file, text)
-    assert etcd_process.look(target) == Process(
+    assert etcd_process.look(target) == EtcdProcess(
         "etcd.service", "active", True, True, 1, 1024, 95, 600
     )
-    assert etcd_process.look(replace(target, is_member=False)) == Process()
+    assert etcd_process.look(replace(target, is_member=False)) == EtcdProcess()
 
 
 KILLED = "etcd.service: Main process exited, code=killed, status=9/KILL"

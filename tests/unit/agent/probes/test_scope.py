@@ -5,15 +5,15 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member import readiness
 from etcd_component.agent.probes import survey
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, PermissionDenied
 from etcd_component.shared.diagnosis.links import Network
-from etcd_component.shared.diagnosis.machine_readings import Ending, Flushes
-from etcd_component.shared.diagnosis.symptom import Scope, Symptom
+from etcd_component.shared.diagnosis.machine_readings import EtcdEnding, Flushes
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 from tests.unit.observed import REJECTED_LINKS
@@ -28,12 +28,12 @@ __all__ = ["events", "start"]
         (PermissionDenied("x"), ". Perhaps as a result"),
         (frame.TimeLimit(), ". Perhaps as a result"),
         (OSError(errno.EROFS, "x", "/etc/x"), "Mount that file system read-write"),
-        (Symptom("etcd-3 is away", "Start it", scope=Scope.NETWORK), "away. Start it"),
+        (Symptom("etcd-3 is away", "Start it", scope=CauseScope.NETWORK), "away. Start it"),
     ],
 )
 def test_a_slow_disk_does_not_explain_every_failure(machine, start, monkeypatch, error, words):
     machine.configure()
-    monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(systemd, "journal", lambda *_: "")
     survey.PROBES["flushes"] = lambda _: Flushes(2, 3)
     assert words in start(ROLLOUT)[1]
@@ -60,9 +60,9 @@ def test_only_the_network_explains_a_voter_that_does_not_answer(etcd):
     ],
 )
 def test_a_firewall_does_not_explain_a_crash_on_the_machine(etcd, words, is_blamed):
-    ending = Ending(last_words=words)
+    ending = EtcdEnding(last_words=words)
     survey.PROBES.update(ending=lambda _: ending, network=lambda _: Network(REJECTED_LINKS))
     run = Mock(options=Mock(peers=""))
     with pytest.raises(Refusal, match="does not become ready") as raised:
-        readiness.break_off(run, etcd.instance, Client(etcd.paths.pki), "it fails")
+        readiness.break_off(run, etcd.instance, EtcdClient(etcd.paths.pki), "it fails")
     assert ("open port 2380" in str(raised.value)) is is_blamed

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import AuthNotEnabled, NoLogin
-from etcd_component.shared.adoption.adoption_record import FINISHED, Adoption
+from etcd_component.shared.adoption.adoption_record import FINISHED, NodeAdoption
 
 ACCESS = "access --peers etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380"
 
@@ -117,7 +117,7 @@ def test_access_fails_if_the_former_password_stays_valid(node, etcd):
 @pytest.mark.parametrize("was_adopted", [True, False])
 def test_only_the_root_of_another_tool_is_created_anew(node, etcd, writes, was_adopted):
     if was_adopted:
-        markers.note_adoption(node.paths, Adoption("ab", FINISHED))
+        markers.note_adoption(node.paths, NodeAdoption("ab", FINISHED))
     disable_authentication(etcd)
     node.run(f"{ACCESS} --auth-off")
     assert ("user/delete" in writes) is was_adopted

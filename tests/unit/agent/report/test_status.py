@@ -188,7 +188,7 @@ def test_the_exit_status_shows_a_problem(joined, etcd, capsys, harm, line):
 
 
 def test_an_instance_that_is_removed_meanwhile_is_not_described(etcd, monkeypatch, capsys):
-    monkeypatch.setattr(status.Target, "find", lambda _: None)
+    monkeypatch.setattr(status.ProbeTarget, "find", lambda _: None)
     etcd.refuses("status", "the instance of cluster etcd was removed just now")
     assert capsys.readouterr().out == ""
 

@@ -32,7 +32,7 @@ def back_up(member, monkeypatch):
     known = {"settings": paths.backup_settings.read_text(), "logins": '{"name": "root"}'}
     paths.backup_settings.unlink()
     databases.write_member(Instance.load(paths).real / "member")
-    monkeypatch.setattr(last_backup, "Client", lambda *_: member)
+    monkeypatch.setattr(last_backup, "EtcdClient", lambda *_: member)
     monkeypatch.setattr(former_cluster, "running", lambda *_: [Member(2, "etcd-2", ("p",), ("c",))])
     monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
 

@@ -32,6 +32,6 @@ def test_the_index_of_restored_data_is_raised(tmp_path):
 def test_other_data_is_not_changed(tmp_path, difference):
     write_member(tmp_path, **difference)
     before = {file: file.read_bytes() for file in files.walk(tmp_path)}
-    with pytest.raises(raft_index.UnknownFormat):
+    with pytest.raises(raft_index.UnknownDataFormat):
         raft_index.raise_to(tmp_path, 500)
     assert {file: file.read_bytes() for file in files.walk(tmp_path)} == before

@@ -18,7 +18,7 @@ from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import CatalogOptions
 from etcd_component.agent.system.waits import Waits
-from etcd_component.shared.backups.backup_names import Backup, BackupName, stack_of
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
@@ -52,9 +52,9 @@ def add(
     cluster: str = "etcd",
     owner: str = "ours",
     **changes: Any,
-) -> Backup:
+) -> StoredBackup:
     """Store a backup that was taken at this time."""
-    backup = Backup(BackupName(taken, 7, cluster, stack_of(owner)), encrypted)
+    backup = StoredBackup(BackupName(taken, 7, cluster, stack_of(owner)), encrypted)
     content = f"taken at {taken}".encode()
     sha256 = hashlib.sha256(content).hexdigest()
     manifest = replace(MANIFEST, taken=taken, stored_sha256=sha256, **changes)

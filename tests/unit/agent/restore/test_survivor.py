@@ -14,7 +14,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.members import Membership
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.members.divergence import History
+from etcd_component.shared.members.divergence import DataHistory
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.wal_files import metadata
 
@@ -40,8 +40,8 @@ class Members:
     def members_or_none(self, url: str) -> tuple[Member, ...] | None:
         return () if url in self.revisions else None
 
-    def history(self, url: str, seconds: float) -> History:
-        return History(revision=self.revisions.get(url))
+    def history(self, url: str, seconds: float) -> DataHistory:
+        return DataHistory(revision=self.revisions.get(url))
 
     def has_leader(self, _: str) -> bool:
         return False
@@ -67,7 +67,7 @@ def instance(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Instance:
 
 
 def copy(instance: Instance, members: Members, work: Path, patch: pytest.MonkeyPatch) -> str:
-    patch.setattr(survivor, "Client", lambda *_: members)
+    patch.setattr(survivor, "EtcdClient", lambda *_: members)
     patch.setattr(readiness, "start", members.start)
     return survivor.copy(instance, work).file.read_text()
 

@@ -9,7 +9,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from etcd_component.agent.decide.current_scopes import Reading
+from etcd_component.agent.decide.current_scopes import MemberReading
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.restore import current, logins, patroni, root, steps
 from etcd_component.agent.runtime import markers
@@ -86,7 +86,7 @@ def written_config(edits):
 
 
 def test_the_newer_keys_of_another_member_are_written_and_not_printed(joined, edits, capsys):
-    newer = Reading("etcd-2", 2, [1, 2], revision=8, scopes={"/pg/": {"config": "secret"}})
+    newer = MemberReading("etcd-2", 2, [1, 2], revision=8, scopes={"/pg/": {"config": "secret"}})
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     assert (joined.data / "restore-1/readings.json").stat().st_mode & 0o777 == 0o600
     joined.run(SWITCH)
@@ -123,7 +123,7 @@ def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
     joined, etcd, edits, monkeypatch, capsys
 ):
     users = [{"name": name, "secret": {}, "roles": {"root": []}} for name in ("damaged", "sound")]
-    newer = Reading("etcd-2", 2, [1, 2], revision=8, logins=users)
+    newer = MemberReading("etcd-2", 2, [1, 2], revision=8, logins=users)
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     admit = MagicMock(side_effect=[Refusal("etcd refuses auth/role/grant"), None])
     monkeypatch.setattr(logins, "admit", admit)
@@ -136,7 +136,7 @@ def test_held_logins_are_kept_without_a_scope(joined, edits, monkeypatch):
     databases.write_member(joined.data / "restore-1/member")
     joined.run("hold", json.dumps({"users": ["vip"], "roles": [], "serials": []}))
     users = [{"name": name, "secret": {}, "roles": {}} for name in ("app", "vip", "vip+interim-2")]
-    newer = Reading("etcd-2", 2, [1, 2], revision=8, logins=users)
+    newer = MemberReading("etcd-2", 2, [1, 2], revision=8, logins=users)
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     admitted = []
     monkeypatch.setattr(logins, "admit", lambda _, kept: admitted.extend(kept))

@@ -23,7 +23,7 @@ RELEASED = Path(__file__).parents[3] / "released"
 def contained(machine, monkeypatch):
     for name in ("PROGRAM", "CONFIGURATION", "OWNER", "FORMAT"):
         monkeypatch.setattr(monitor, name, machine.root / getattr(monitor, name).relative_to("/"))
-    monkeypatch.setattr(frame.Command, "load", lambda _: pytest.fail("the command would run"))
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: pytest.fail("the command would run"))
 
 
 def unpack(machine, name):

@@ -89,7 +89,7 @@ def step(start, machine, monkeypatch):
     monkeypatch.setattr(frame, "_with_cause", lambda *_: "")
 
     def run(line, error=None):
-        monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+        monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
         assert start(line)[0] == (error is not None)
         return last_refusal.reason(machine.paths)
 
@@ -128,7 +128,7 @@ def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
 def symptom(start, monkeypatch):
     """Every command fails with this symptom, whose cause the probes would see."""
     error = Symptom("no login", "Guess")
-    monkeypatch.setattr(frame.Command, "load", lambda _: Mock(side_effect=error))
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(survey, "explain_run", lambda *_: "a slow disk")
     return error
 

@@ -6,7 +6,12 @@ import pytest
 
 from etcd_component.agent.decide.node_state import NodeState, Prepared, Replaced, Seen
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, RETURNING, Adoption
+from etcd_component.shared.adoption.adoption_record import (
+    CLAIMED,
+    FINISHED,
+    RETURNING,
+    NodeAdoption,
+)
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.operations import Operation
 from tests.unit.agent.fake_machine import machine
@@ -109,6 +114,6 @@ def test_records_are_written_as_release_0_3_wrote_them(machine):
 
 def test_each_read_shows_the_writes_before_it(machine):
     before = state_with(machine, {})
-    markers.note_adoption(machine.paths, Adoption("ab"))
+    markers.note_adoption(machine.paths, NodeAdoption("ab"))
     assert node_state.read(machine.paths).awaits_switch
     assert not before.awaits_switch

@@ -10,7 +10,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import frame, options
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.io.output import Refusal
 
 COMMANDS = [(program, word) for program in (NODE, MONITOR) for word in program.commands]
@@ -27,8 +27,8 @@ def test_a_value_is_any_text(text):
     grant = ("--role-grant", "app", "read")
     declared = parsed("declare", *grant, "key", text, *grant, "range", text, text)
     assert declared.role_grants == (
-        ("app", Permission("read", text)),
-        ("app", Permission("read", text, text)),
+        ("app", RangePermission("read", text)),
+        ("app", RangePermission("read", text, text)),
     )
     assert not declared.remove
 

@@ -24,7 +24,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.agent.system import download
-from etcd_component.agent.system.download import FLOOR, Watch, fetch
+from etcd_component.agent.system.download import FLOOR, DownloadWatch, fetch
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.mirror import Address, DownloadFailed
@@ -449,7 +449,7 @@ def test_download_progress_is_printed(
 
 def watched(*samples: tuple[float, int], **waits: float) -> str:
     """The objection after the last sample. A sample is a time and the bytes received."""
-    watch = Watch(Waits(**{"download": 1000, **waits}), 1000, 0)
+    watch = DownloadWatch(Waits(**{"download": 1000, **waits}), 1000, 0)
     output = ""
     for now, got in samples:
         output = watch.objection(now, got)
@@ -551,7 +551,7 @@ def test_error_of_a_proxy_is_not_taken_for_the_answer_of_the_mirror(
 def test_transfer_is_abandoned_at_the_first_objection(get, monkeypatch):
     transfer = Mock(error=None, **{"is_alive.side_effect": [True, True, False]})
     monkeypatch.setattr(download, "_Transfer", lambda *_: transfer)
-    monkeypatch.setattr(Watch, "objection", lambda *_: "the transfer is too slow")
+    monkeypatch.setattr(DownloadWatch, "objection", lambda *_: "the transfer is too slow")
     with pytest.raises(DownloadFailed, match="too slow"):
         get()
     assert transfer.abandoned is True

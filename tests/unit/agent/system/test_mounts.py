@@ -82,7 +82,7 @@ def run_of(word, program=NODE, **options):
 def execute(monkeypatch):
     """Whether the frame reaches the function of an authorized command."""
     reached = []
-    monkeypatch.setattr(frame.Command, "load", lambda _: reached.append)
+    monkeypatch.setattr(frame.Subcommand, "load", lambda _: reached.append)
     monkeypatch.setattr(frame, "_load", lambda _: None)
     monkeypatch.setattr(frame, "_set_limit", lambda _: None)
     monkeypatch.setattr(frame, "signal", SimpleNamespace(signal=lambda *_: 0, alarm=int, SIGTERM=0))

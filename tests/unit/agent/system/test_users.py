@@ -28,5 +28,7 @@ def test_error_of_the_other_user_is_raised_with_its_file(tmp_path, monkeypatch):
     # Only root may set its groups.
     monkeypatch.setattr(os, "setgroups", lambda _: None)
     with pytest.raises(FileNotFoundError) as error:
-        privileges.run_as(privileges.User(os.getuid(), os.getgid()), (tmp_path / "gone").read_text)
+        privileges.run_as(
+            privileges.UnixUser(os.getuid(), os.getgid()), (tmp_path / "gone").read_text
+        )
     assert error.value.filename == str(tmp_path / "gone")

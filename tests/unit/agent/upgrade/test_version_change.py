@@ -20,7 +20,7 @@ from etcd_component.etcd_api.errors import EtcdError, NoDowngrade
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
-from etcd_component.shared.members.version import Change, Survey
+from etcd_component.shared.members.version import Survey, VersionChange
 from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
@@ -69,7 +69,7 @@ class Machine:
     def read(self, name: str) -> str:
         return (self.root / "etc" / "etcd" / name).read_text()
 
-    def check(self, version: str = "3.7.3") -> Change | None:
+    def check(self, version: str = "3.7.3") -> VersionChange | None:
         return version_change.check(
             self.run(version), self.instance, node_state.read(self.instance.paths)
         )
@@ -116,7 +116,9 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     )
     monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: result.active)
     monkeypatch.setattr("etcd_component.agent.system.systemd.journal_tail", lambda unit: "the end")
-    monkeypatch.setattr("etcd_component.agent.upgrade.version_change.Client", lambda pki: client)
+    monkeypatch.setattr(
+        "etcd_component.agent.upgrade.version_change.EtcdClient", lambda pki: client
+    )
     monkeypatch.setattr(readiness, "restart_member", result.restart)
     monkeypatch.setattr("etcd_component.shared.io.files.atomic_write", _write)
     files = {
@@ -396,7 +398,7 @@ def begin_downgrade(machine: Machine, session: FakeSession, *servers: str) -> bo
         answering(f"etcd-{number}", healthy=True).with_versions(Versions(server, "3.7.0", ""))
         for number, server in enumerate(servers or ("3.7.3",))
     )
-    change = Change("etcd-1", "3.7.3", "3.6.16", Survey(members))
+    change = VersionChange("etcd-1", "3.7.3", "3.6.16", Survey(members))
     fake: Any = replace(session, client=machine.client)
     return downgrade.begin(machine.run("3.6.16"), machine.instance, fake, change)
 
@@ -502,7 +504,7 @@ def test_downgrade_is_cancelled_if_etcd_version_is_reset(
     machine.client.texts[ENABLED] = enabled
     session = FakeSession(CLIENT, statuses={CLIENT: replace(STATUS, downgrade_target=target)})
     monkeypatch.setattr(downgrade, "Session", lambda client, *_: replace(session, client=client))
-    monkeypatch.setattr(binary, "Client", lambda _: machine.client)
+    monkeypatch.setattr(binary, "EtcdClient", lambda _: machine.client)
     monkeypatch.setattr(Instance, "find", classmethod(lambda *_: machine.instance))
     for step in ("install.archive.install", "install.binary._link_if_down"):
         monkeypatch.setattr(f"etcd_component.agent.{step}", lambda *_: None)
@@ -522,8 +524,8 @@ def test_downgrade_and_upgrade_in_progress_take_no_snapshot(machine: Machine) ->
         (answering("etcd-2", healthy=True).with_versions(Versions("3.7.3", "3.6.0", "")),)
     )
     for change in (
-        Change("etcd-1", "3.7.3", "3.6.16"),
-        Change("etcd-1", "3.6.16", "3.7.3", survey),
+        VersionChange("etcd-1", "3.7.3", "3.6.16"),
+        VersionChange("etcd-1", "3.6.16", "3.7.3", survey),
     ):
         snapshot.before_upgrade(machine.run(), machine.instance, change)
 

@@ -10,14 +10,15 @@ from etcd_component.cli.commands import arrived
 from etcd_component.cli.commands.arrived.report import Question, report
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.collect.desired import DesiredCluster
 from tests.unit.moving import MAIN, keys, machine, store
 
 BOTH, OTHER = "db-1 db-2", "/service/other/"
 ACCESS = UsersAndRoles(
-    {"pg": frozenset({"pg"})}, {"pg": frozenset({Permission("readwrite", MAIN, "/service/main0")})}
+    {"pg": frozenset({"pg"})},
+    {"pg": frozenset({RangePermission("readwrite", MAIN, "/service/main0")})},
 )
 STANDBY = {"pause": True, "standby_cluster": {"host": "far"}}
 LOCKED = store({}, cluster_id=2, error="it requires a login", needs_login=True)

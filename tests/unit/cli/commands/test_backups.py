@@ -20,8 +20,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import command_line
-from etcd_component.shared.backups.backup_names import Backup as Stored
-from etcd_component.shared.backups.backup_names import BackupName, stack_of
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.ssh import client
@@ -58,9 +57,9 @@ class FakeTargets:
     received: bytes = b""
     backup: Backup = field(default_factory=lambda: Backup(targets=(ON_NODES, OFF_SITE)))
 
-    def add(self, *, encrypted: bool = False, content: bytes = SNAPSHOT) -> Stored:
+    def add(self, *, encrypted: bool = False, content: bytes = SNAPSHOT) -> StoredBackup:
         """Store a backup off-site."""
-        backup = Stored(BackupName(NOW, 7, "etcd", stack_of("ours")), encrypted)
+        backup = StoredBackup(BackupName(NOW, 7, "etcd", stack_of("ours")), encrypted)
         sha256 = hashlib.sha256(content).hexdigest()
         size = len(SNAPSHOT)
         recipients = (KEY.recipient,) if encrypted else ()
@@ -197,7 +196,7 @@ def test_verify_restores_the_newest_off_site_backup(targets: FakeTargets) -> Non
     result = printed("backup-verify")
     assert "was restored: revision 7, 5 keys (offsite)" in result
     assert targets.received == SNAPSHOT
-    assert targets.store.listing.newest_restorable == Stored(
+    assert targets.store.listing.newest_restorable == StoredBackup(
         backup.name, is_verified=True, size=len(SNAPSHOT)
     )
 

@@ -15,7 +15,7 @@ from etcd_component.cli.main import main
 from etcd_component.model.login import Login
 from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.render import backup
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed
 from etcd_component.ssh import LoginSettings
 from etcd_component.status.discovery.inspection import Inspection
@@ -114,9 +114,9 @@ def test_metrics_of_one_member_get_an_address_that_all_have(host, shared):
 def test_roles_are_declared_and_users_are_comments():
     spans = [("/a/", "/a0"), ("k", ""), ("a", "m"), ("\0", "\0")]
     roles = {
-        "app": tuple(Permission("read", *span) for span in spans),
+        "app": tuple(RangePermission("read", *span) for span in spans),
         "empty": (),
-        "from": (Permission("write", "m", "\0"),),
+        "from": (RangePermission("write", "m", "\0"),),
         "a\nb": (),
         "root": (),
     }

@@ -8,7 +8,7 @@ from etcd_component.agent.adopt import api
 from etcd_component.plan.adoption.wanted_member import wanted
 from etcd_component.preview.changes.adoption import former_stack
 from etcd_component.shared.adoption.adoption import mismatches, obstacles
-from etcd_component.shared.adoption.found import OURS, Access, Installed, Request
+from etcd_component.shared.adoption.found import OURS, Access, InspectionRequest, Installed
 from etcd_component.shared.values.sizes import MIB
 from tests.unit.agent.adopt.foreign_member import etcd
 from tests.unit.cli.inspections import adopting
@@ -49,6 +49,6 @@ def test_the_alarm_hides_no_other_fault(etcd, fault):
     etcd.health, usual = {"reason": "ALARM NOSPACE"}, etcd.get_json
     rest = {"health": "false" if fault else "true", "reason": fault}
     etcd.get_json = lambda path, seconds: rest if "exclude=" in path else usual(path, seconds)
-    problems = [each.problem for each in obstacles(api.ask(full(), Request()))]
+    problems = [each.problem for each in obstacles(api.ask(full(), InspectionRequest()))]
     unhealthy = [each for each in problems if "unhealthy" in each]
     assert [fault in each for each in unhealthy] == ([True] if fault else [])

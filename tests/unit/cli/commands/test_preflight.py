@@ -17,7 +17,7 @@ from etcd_component.cli.commands import preflight
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.finding import MachineFinding
 from tests.unit import exported, recording
 
 _PULUMI = """#!/bin/sh
@@ -314,7 +314,7 @@ def test_a_node_that_takes_no_upload_has_not_passed(stack, capsys):
     [
         ([], "preflight passed (amd64)"),
         (
-            [Finding("it is full", Remedy("free it"))],
+            [MachineFinding("it is full", Remedy("free it"))],
             "preflight failed:\n  - it is full. Fix: free it.",
         ),
     ],

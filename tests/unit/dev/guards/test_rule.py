@@ -18,7 +18,7 @@ def room_twice(size) -> None: room(2 * size)
 def save(path) -> bool:
     if not path: refuse("no path")
     return path.write_text("")
-def findings() -> Iterator[Finding]: yield Finding()
+def findings() -> Iterator[MachineFinding]: yield MachineFinding()
 """
 
 
@@ -56,11 +56,11 @@ def parsed(body, returns="None"):
             ["objection return Refuse if x"],
         ),
         ("if x: x = ask()\nreturn may(x)", "Verdict", ["evidence if x", "objection may(x)"]),
-        ("return x.a or x.b", "Finding | None", ["objection x.a", "objection x.b"]),
+        ("return x.a or x.b", "MachineFinding | None", ["objection x.a", "objection x.b"]),
         (
-            "yield Remark()\nif x: yield Finding()",
-            "Iterator[Finding]",
-            ["objection yield Finding if x"],
+            "yield Remark()\nif x: yield MachineFinding()",
+            "Iterator[MachineFinding]",
+            ["objection yield MachineFinding if x"],
         ),
         ("return [*shared.findings()]", "list", ["objection shared.findings()"]),
         ("if a or b: raise Bad", "None", ["operand a", "operand b", "refusal raise Bad if a or b"]),
@@ -111,7 +111,7 @@ def turn(events):
         ("if y := 7: return\nstep(y)", "None", [None], [7, None]),
         ("if x: remove('file')", "None", [None], ["file", None]),
         ("with Turn(x): step(1)", "None", [1, "released", None], [1, None]),
-        ("return 'finding'", "Finding | None", ["finding"], [None]),
+        ("return 'finding'", "MachineFinding | None", ["finding"], [None]),
         ("if x or 1: return\nstep(7)", "None", [None], [7, None]),
         ("if 1 and x: remove('file')", "None", [None], ["file", None]),
         ("remove([y for y in (0, 1) if y])", "None", [[1], None], [[0, 1], None]),
@@ -123,7 +123,7 @@ def test_code_changes_only_while_its_guard_is_removed(body, returns, with_it, wi
     del tree.body[:2]
     events, state = [], switch.Switch()
     names = dict.fromkeys(("refuse", "step", "remove"), events.append)
-    names |= {"__switch__": state, "Turn": turn, "Finding": str}
+    names |= {"__switch__": state, "Turn": turn, "MachineFinding": str}
     names["turn"] = SimpleNamespace(look=lambda *_: "in turn")
     exec(compile(switch._Wiring("a/b.py", {guard.node: guard}).visit(tree), "b", "exec"), names)
     for state.removed, expected in (("another", with_it), (guard.key, without_it)):

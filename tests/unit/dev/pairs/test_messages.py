@@ -5,7 +5,7 @@ import json
 import pytest
 
 from dev.pairs import messages
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, EditKind
 from etcd_component.etcd_api.minors import SUPPORTED
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import version
@@ -54,12 +54,12 @@ def test_words_of_the_table_are_understood(situation, asked, first):
 
 def test_counter_is_raised_for_the_instance_that_is_named_last_before_it():
     error = "etcd-1 is healthy, but etcd-2 has lost its data. Raise etcd_rejoin"
-    assert messages.cure(error) == (Edit("etcd_rejoin", Change.RAISE, "etcd-2"), UP)
+    assert messages.cure(error) == (Edit("etcd_rejoin", EditKind.RAISE, "etcd-2"), UP)
 
 
 @pytest.mark.parametrize(
     ("step", "first"),
-    [("lost", Edit("etcd_lost", Change.DELETE, "etcd-4")), ("former", messages.UNDO)],
+    [("lost", Edit("etcd_lost", EditKind.DELETE, "etcd-4")), ("former", messages.UNDO)],
 )
 def test_member_that_is_not_lost_gets_the_way_that_fits_the_edit(step, first):
     error = f"(etcd-4-{step}): etcd-4 answers. Delete etcd_lost from its host, or restore its line"
@@ -89,5 +89,5 @@ def test_way_of_several_updates_is_read_in_order():
     )
     assert messages.correction(error) == (
         *(Edit("etcd_ca_trusted", (1, 2)), Edit("etcd_ca_signing", 1), UP),
-        *(Edit("etcd_ca_trusted", Change.DELETE), Edit("etcd_ca_signing", Change.DELETE), UP),
+        *(Edit("etcd_ca_trusted", EditKind.DELETE), Edit("etcd_ca_signing", EditKind.DELETE), UP),
     )

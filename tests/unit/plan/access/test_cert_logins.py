@@ -9,7 +9,7 @@ from etcd_component.model import Client, Permission, resource_types
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
 from etcd_component.plan.access import cert_logins
-from etcd_component.plan.checks import Stage
+from etcd_component.plan.checks import CheckStage
 from etcd_component.preview.changes import access
 from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
@@ -146,7 +146,7 @@ def test_two_clusters_cannot_share_a_ca_for_logins(second, count):
         cluster(1, name, cert_logins=True, ca_cert=pem, ca_key="KEY")
         for name, pem in (("prod", FOR_LOGINS), ("test", second))
     ]
-    assert len(refused(StackRecord(), *clusters, stage=Stage.PRECONDITION)) == count
+    assert len(refused(StackRecord(), *clusters, stage=CheckStage.PRECONDITION)) == count
 
 
 def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():

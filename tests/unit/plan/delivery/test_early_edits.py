@@ -12,12 +12,12 @@ import pytest
 from dev.authority import Authority
 from etcd_component.model import Permission, Restore, User
 from etcd_component.observe import client_servers
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.delivery import early_edits
 from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries
 from etcd_component.preview.changes.clients import connection_resets, notices
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
 from etcd_component.state.last_update import parse
 from tests.unit.checking import having_seen
@@ -94,7 +94,7 @@ def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
 
 
 def refusal(stack):
-    return "\n".join(map(str, checked(stack, Stage.EDIT).refusals))
+    return "\n".join(map(str, checked(stack, CheckStage.EDIT).refusals))
 
 
 def proven(stack):
@@ -282,7 +282,7 @@ def test_a_delivery_shortens_no_wait():
     def seconds(client):
         model = used(6, clients=(client,))
         (plan,) = review(replace(model, instances=model.instances[3:]), clients=(client,)).clusters
-        scopes = known_members.exposed(plan, Reading((served(),)))
+        scopes = known_members.exposed(plan, ScopesReading((served(),)))
         return known_members.longest_wait(plan.departures, scopes, {}).seconds
 
     assert seconds(HOSTED) == seconds(PG) >= 300

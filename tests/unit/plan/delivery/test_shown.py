@@ -7,8 +7,8 @@ import pytest
 from etcd_component.model import Client, Delivery, Permission
 from etcd_component.plan.delivery.shown import Reason, Successor, obstacles, without_successor
 from etcd_component.shared.access.hold import Hold
-from etcd_component.shared.patroni.scope import Reading, Server
-from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, Report
+from etcd_component.shared.patroni.scope import ScopesReading, Server
+from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, DeliveryReport
 from etcd_component.state.records.handover import Handover
 from tests.unit.client_reports import DOWN, FIRST, GOOD, HOSTED, SECOND, SERVERS, running, served
 
@@ -20,7 +20,7 @@ ELSEWHERE = (Server("db9", hosts=("10.0.9.9",)),)
 
 def reasons(second, *scopes, client=HOSTED, accepted=(), of=Successor.LOGIN, others=(), **doubt):
     reports = {FIRST: running("db1"), SECOND: second}
-    reading = Reading(scopes or (served(),), **doubt)
+    reading = ScopesReading(scopes or (served(),), **doubt)
     return [
         each.reason for each in obstacles(client, reports, reading, accepted, of, others=others)
     ]
@@ -40,7 +40,7 @@ def reasons(second, *scopes, client=HOSTED, accepted=(), of=Successor.LOGIN, oth
         (running(is_foreign=True), Reason.UNLISTED),
         (running(is_running=False), Reason.UNLISTED),
         (running(name="other"), Reason.UNLISTED),
-        (Report("pg"), Reason.UNLISTED),
+        (DeliveryReport("pg"), Reason.UNLISTED),
     ],
 )
 def test_each_reason_holds_unless_the_scope_is_paused_or_accepted(report, reason):
@@ -62,16 +62,16 @@ def test_a_stopped_patroni_needs_the_new_file_but_no_reload():
 
 
 def test_a_server_without_patroni_or_with_another_etcd_holds_nothing_up():
-    assert not reasons(Report("pg"), ALONE)
+    assert not reasons(DeliveryReport("pg"), ALONE)
     assert not reasons(replace(running(settings=OLD, is_foreign=True), settings=GOOD), ALONE)
-    assert reasons(Report("pg", "it crashed"), ALONE) == [Reason.UNDELIVERABLE]
+    assert reasons(DeliveryReport("pg", "it crashed"), ALONE) == [Reason.UNDELIVERABLE]
 
 
 def test_nothing_seen_is_not_shown():
-    assert len(obstacles(HOSTED, {}, Reading(), (), Successor.LOGIN)) == 2
+    assert len(obstacles(HOSTED, {}, ScopesReading(), (), Successor.LOGIN)) == 2
     for delivery, scopes in ((Delivery(), (served(),)), (Delivery(is_complete=False), ())):
         client = replace(HOSTED, delivery=delivery)
-        assert obstacles(client, {}, Reading(scopes), (), Successor.LOGIN)
+        assert obstacles(client, {}, ScopesReading(scopes), (), Successor.LOGIN)
 
 
 def test_unreadable_keys_prove_neither_the_members_nor_a_pause():
@@ -119,13 +119,16 @@ def test_other_programs_must_restart_and_need_no_keys():
     assert reasons(stale, client=vip) == [Reason.NEEDS_RESTART]
     assert not reasons(stale, client=vip, accepted=["main"])
     assert reasons(stale, served(paused=True), client=generic) == [Reason.NEEDS_RESTART]
-    assert reasons(Report("pg"), client=generic) == [Reason.OUTDATED]
-    assert not reasons(Report("pg", settings=GOOD), client=generic)
+    assert reasons(DeliveryReport("pg"), client=generic) == [Reason.OUTDATED]
+    assert not reasons(DeliveryReport("pg", settings=GOOD), client=generic)
 
 
 def test_a_scope_that_no_successor_covers_keeps_the_former_client():
-    handover, reading = Handover("all", "patroni", "/pg/", Hold()), Reading((served(), served("b")))
+    handover, reading = (
+        Handover("all", "patroni", "/pg/", Hold()),
+        ScopesReading((served(), served("b"))),
+    )
     (found,) = without_successor(handover, [HOSTED], reading, ())
     assert found.prefixes == ("/pg/b/",)
     assert not without_successor(handover, [HOSTED], reading, ["b"])
-    assert without_successor(handover, [], Reading(error="timed out"), ())
+    assert without_successor(handover, [], ScopesReading(error="timed out"), ())

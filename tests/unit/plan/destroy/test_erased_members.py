@@ -10,7 +10,7 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import root_password
 from etcd_component.observe import adoption
-from etcd_component.plan.checks import Stage
+from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.destroy import erased_members
 from etcd_component.shared.adoption.found import OURS, Access, Installed
 from etcd_component.state.decoding.stack import from_export
@@ -63,9 +63,9 @@ def status(state):
 )
 def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypatch, capsys):
     state = failed_at(model, *left)
-    (error,) = refused(from_export(state), model, stage=Stage.PRECONDITION)
+    (error,) = refused(from_export(state), model, stage=CheckStage.PRECONDITION)
     monkeypatch.setattr(destroy.backend, "export_state", lambda *_, **__: state)
-    monkeypatch.setattr(destroy.scopes, "read", lambda _: destroy.scopes.Reading())
+    monkeypatch.setattr(destroy.scopes, "read", lambda _: destroy.scopes.ScopesReading())
     monkeypatch.setattr(destroy, "recover", lambda _: None)
     with pytest.raises(destroy.ReportedError, match="No changes were made"):
         destroy.run("prod", skip_unreachable=False, everything=False, skip_preview=True)

@@ -6,8 +6,8 @@ import pytest
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.observe import logins, outdated_logins
-from etcd_component.plan.checks import Stage, checked
-from etcd_component.plan.observations import Machine
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.ssh.probe import Answer
@@ -30,14 +30,16 @@ def message(stage, **seen):
 @pytest.mark.parametrize("is_new", [True, False])
 def test_a_warning_about_a_machine_hides_a_secret_that_it_printed(is_new):
     node = replace(INSTANCE.node, resource_ids=frozenset({"vm"}))
-    answers = {Machine("etcd-1", node, INSTANCE, is_new): Answer(node.login, problem=PRINTED)}
-    assert "(+ export PGPASSWORD<hidden>)" in message(Stage.MACHINES, machines=answers)
+    answers = {
+        HostingMachine("etcd-1", node, INSTANCE, is_new): Answer(node.login, problem=PRINTED)
+    }
+    assert "(+ export PGPASSWORD<hidden>)" in message(CheckStage.MACHINES, machines=answers)
 
 
 @pytest.mark.parametrize("kind", [Kind.SUDO, Kind.DENIED])
 def test_a_refused_login_hides_a_secret_and_keeps_its_remedy(kind):
     failed = failure(PRINTED, by_hand(Action.OTHER, "mend it"), kind)
-    text = message(Stage.LOGINS, refused_logins={"etcd-1": failed})
+    text = message(CheckStage.LOGINS, refused_logins={"etcd-1": failed})
     assert "hunter2" not in text
     assert text.endswith("mend it")
 
@@ -56,4 +58,4 @@ def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypat
         for plan in stack.clusters
     )
     outdated = outdated_logins.of_leaving_members(replace(stack, clusters=plans))
-    assert "etcd-2 and other-2 on " in message(Stage.UNDO_DESTROY, outdated_logins=outdated)
+    assert "etcd-2 and other-2 on " in message(CheckStage.UNDO_DESTROY, outdated_logins=outdated)

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import resource_names
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.plan.types import names_of
@@ -54,7 +54,7 @@ def test_no_other_restart_leaves_a_machine_out(previous):
 
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
     plan = having_seen(stack_plan_of(previous, RAISED), beside_absent={"etcd": members(2, 3)})
-    (refusal,) = checked(plan, Stage.ABSENT).refusals
+    (refusal,) = checked(plan, CheckStage.ABSENT).refusals
     assert re.search(r"(?s)etcd-2 does not answer.*start.*etcd_lost", str(refusal))
 
 

@@ -10,11 +10,11 @@ from etcd_component.advice.text import in_argument_terms
 from etcd_component.model import Permission, Restore
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit, scopes
-from etcd_component.plan.checks import PREFLIGHT, Stage, checked
+from etcd_component.plan.checks import PREFLIGHT, CheckStage, checked
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
-from etcd_component.shared.patroni.scope import Reading, Server
+from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import is_revealed
 from tests.unit.checking import having_seen, in_run
@@ -50,7 +50,7 @@ def test_preview_and_update_refuse_and_warn_alike(is_preview):
     assert str(refusal).endswith('set etcd_accept_demotion: ["main"]')
     assert in_argument_terms(str(refusal)).endswith('set `accept_demotion=["main"]`')
     slow = in_run(planned(used(), used(election_timeout=15000)), is_preview=is_preview)
-    assert "demotes its primary" in checked(slow, Stage.ADVICE).warnings[-1].text
+    assert "demotes its primary" in checked(slow, CheckStage.ADVICE).warnings[-1].text
 
 
 def test_a_paused_scope_passes_with_the_steps_before_resume():
@@ -95,8 +95,10 @@ def test_without_live_members_or_a_quorum_the_general_warning_stays(after, seen,
 
 
 def test_unreadable_keys_are_named_and_refuse_nothing():
-    seen = {"etcd": PatroniView(Reading(error="no answer"))}
-    stack = checked(having_seen(planned(used(), ROTATED), patroni=seen), Stage.EDIT, Stage.ADVICE)
+    seen = {"etcd": PatroniView(ScopesReading(error="no answer"))}
+    stack = checked(
+        having_seen(planned(used(), ROTATED), patroni=seen), CheckStage.EDIT, CheckStage.ADVICE
+    )
     assert not stack.refusals
     assert stack.warnings[-1].text.endswith("Patroni's keys: no answer")
 
@@ -193,8 +195,8 @@ def test_a_half_done_update_does_not_excuse_a_new_edit(after):
 )
 def test_a_cluster_with_a_live_scope_is_not_deleted(model, seen, is_refused):
     stack = stack_plan_of(after_update_to(model))
-    stack = having_seen(stack, patroni={"etcd": PatroniView(Reading((seen,)))})
-    for stage in (Stage.EDIT, Stage.DROPPED):
+    stack = having_seen(stack, patroni={"etcd": PatroniView(ScopesReading((seen,)))})
+    for stage in (CheckStage.EDIT, CheckStage.DROPPED):
         assert bool(checked(stack, stage).refusals) == is_refused
 
 
@@ -206,7 +208,7 @@ def test_a_retained_cluster_keeps_running_and_may_be_dropped():
 
 
 def test_keys_are_read_only_where_they_can_matter(monkeypatch):
-    monkeypatch.setattr(scopes, "view", lambda *_, **__: PatroniView(Reading(error="down")))
+    monkeypatch.setattr(scopes, "view", lambda *_, **__: PatroniView(ScopesReading(error="down")))
 
     def reads(before, after, unknown=(), **options):
         stack = in_run(stack_plan_of(after_update_to(before), after), is_preview=True)

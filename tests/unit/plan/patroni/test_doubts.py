@@ -5,7 +5,7 @@ import pytest
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import connection_resets
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.checking import having_seen
 from tests.unit.demotions import CERTAIN, client, planned, scope, used, verdict
 from tests.unit.models import with_all
@@ -32,7 +32,7 @@ def test_a_scope_that_was_found_is_guarded_after_a_skip():
 @pytest.mark.parametrize(("reading", "reason"), [*DOUBTS, ({"error": "timeout"}, "timeout")])
 def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))
-    seen = {"etcd": PatroniView(Reading(**reading))}
+    seen = {"etcd": PatroniView(ScopesReading(**reading))}
     (problem,) = demotions.by_deletion(having_seen(stack, patroni=seen))
     assert problem.is_warning
     assert problem.text.endswith(reason)
@@ -41,10 +41,10 @@ def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
 @pytest.mark.parametrize(
     ("edit", "reading", "is_announced"),
     [
-        ({"options": {"tls-min-version": "TLS1.3"}}, Reading((scope(),)), True),
-        ({"options": {"tls-min-version": "TLS1.3"}}, Reading(error="timeout"), True),
-        ({"options": {"tls-min-version": "TLS1.3"}}, Reading(), False),
-        ({"log_level": "warn"}, Reading((scope(),)), False),
+        ({"options": {"tls-min-version": "TLS1.3"}}, ScopesReading((scope(),)), True),
+        ({"options": {"tls-min-version": "TLS1.3"}}, ScopesReading(error="timeout"), True),
+        ({"options": {"tls-min-version": "TLS1.3"}}, ScopesReading(), False),
+        ({"log_level": "warn"}, ScopesReading((scope(),)), False),
     ],
 )
 def test_resets_of_connections_are_announced(edit, reading, is_announced):

@@ -9,7 +9,7 @@ from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.trust_change.outcomes import StopError
 from tests.unit.adopted_states import RECORD
 from tests.unit.checking import having_seen, in_run
@@ -104,12 +104,12 @@ def test_a_full_etcd_is_asked_to_store_nothing(edit):
     ("seen", "pauses"),
     [
         (None, True),
-        (PatroniView(Reading((scope(),))), True),
-        (PatroniView(Reading((scope(paused=True), scope("other")))), True),
-        (PatroniView(Reading((scope(paused=True),), skipped=("/a/",))), True),
-        (PatroniView(Reading((scope(paused=True),))), False),
-        (PatroniView(Reading((scope(),), is_stale=True)), False),
-        (PatroniView(Reading((scope(),)), alarms={"NOSPACE"}), False),
+        (PatroniView(ScopesReading((scope(),))), True),
+        (PatroniView(ScopesReading((scope(paused=True), scope("other")))), True),
+        (PatroniView(ScopesReading((scope(paused=True),), skipped=("/a/",))), True),
+        (PatroniView(ScopesReading((scope(paused=True),))), False),
+        (PatroniView(ScopesReading((scope(),), is_stale=True)), False),
+        (PatroniView(ScopesReading((scope(),)), alarms={"NOSPACE"}), False),
     ],
 )
 def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
@@ -132,7 +132,7 @@ def test_a_half_done_restore_advises_no_pause_while_etcd_is_stopped():
     stack = planned(used(), used(restore=Restore(1, "latest")))
     (plan,) = stack.clusters
     begun = replace(plan, restore=replace(plan.restore, begun_at="etcd-1"))
-    stopped = PatroniView(Reading(error="connection refused"))
+    stopped = PatroniView(ScopesReading(error="connection refused"))
     assert "patronictl pause" not in noticed(replace(stack, clusters=(begun,)), stopped)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 from tests.unit.checking import having_seen
 from tests.unit.demotions import grown, of_members, scope
@@ -16,7 +16,7 @@ from tests.unit.recording import node
 
 ALL = ("etcd-1", "etcd-2", "etcd-3")
 YOUNG = Endpoint(30, serving=ALL)
-MAIN = Reading((scope(),))
+MAIN = ScopesReading((scope(),))
 
 
 def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG):
@@ -51,7 +51,7 @@ def test_the_only_known_member_stays_until_another_is_old_enough(change):
     assert "waits 1 s" in announced(after, third=replace(YOUNG, age=329))
     assert not announced(after, third=replace(YOUNG, age=330))
     assert not announced(after, founders=3)
-    assert not announced(after, reading=Reading())
+    assert not announced(after, reading=ScopesReading())
 
 
 @pytest.mark.parametrize("after", [THREE, of_members(1, 2), of_members(1, 2, 3, 4)])
@@ -97,10 +97,13 @@ def test_a_learner_counts_only_once_it_is_promoted():
 @pytest.mark.parametrize(
     ("reading", "words"),
     [
-        (Reading((scope(), scope("slow", ttl=60))), "600 s, because Patroni in scopes main and"),
-        (Reading((scope(ttl=20, loop_wait=2),)), "waits 276 s"),
-        (Reading((scope(paused=True),)), "waits 300 s"),
-        (Reading(error="no answer"), "300 s, because Patroni, whose keys could not be read,"),
+        (
+            ScopesReading((scope(), scope("slow", ttl=60))),
+            "600 s, because Patroni in scopes main and",
+        ),
+        (ScopesReading((scope(ttl=20, loop_wait=2),)), "waits 276 s"),
+        (ScopesReading((scope(paused=True),)), "waits 300 s"),
+        (ScopesReading(error="no answer"), "300 s, because Patroni, whose keys could not be read,"),
     ],
 )
 def test_the_slowest_scope_decides(reading, words):
@@ -113,8 +116,8 @@ def test_nodes_that_do_not_answer_count_as_new():
 
 def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected():
     assert not announced(of_members(2, 3, accept_demotion=("main",)))
-    assert not announced(WITHOUT_FIRST, reading=Reading((scope(servers=()),)))
-    assert not announced(of_members(2, 3, clients=()), reading=Reading(error="no answer"))
+    assert not announced(WITHOUT_FIRST, reading=ScopesReading((scope(servers=()),)))
+    assert not announced(of_members(2, 3, clients=()), reading=ScopesReading(error="no answer"))
 
 
 @pytest.mark.parametrize(

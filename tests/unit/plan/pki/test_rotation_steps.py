@@ -7,9 +7,9 @@ from functools import cache
 import pytest
 
 from dev.authority import Authority
-from etcd_component.advice.remedy import UP, Change, Edit, steps
+from etcd_component.advice.remedy import UP, Edit, EditKind, steps
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.plan.checks import Stage
+from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -66,7 +66,7 @@ def updates(fix, edit):
     """The settings of each update that a remedy asks for."""
     for step in steps(fix):
         if isinstance(step, Edit):
-            value = None if step.value is Change.DELETE else step.value
+            value = None if step.value is EditKind.DELETE else step.value
             edit = edit | {step.parameter.removeprefix("etcd_"): value}
         elif step == UP:
             yield edit
@@ -115,7 +115,7 @@ def test_a_certificate_that_only_a_node_still_has_keeps_its_ca():
 @pytest.mark.parametrize("left", [{}, {"cert_logins": True}])
 def test_lines_that_are_deleted_in_the_last_step_get_one_message(left):
     for _, state in interrupted(exported(**ROTATION[3]), exported(**ON)):
-        (error,) = refused(state, cluster(3, **left), stage=Stage.EDIT)
+        (error,) = refused(state, cluster(3, **left), stage=CheckStage.EDIT)
         (edit,) = updates(error.remedy, left)
         assert edit["ca_trusted"] == (2,)
         assert errors(state, **edit) == []

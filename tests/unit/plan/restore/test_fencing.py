@@ -7,7 +7,7 @@ import pytest
 from etcd_component.model import Restore
 from etcd_component.plan.restore import fencing
 from etcd_component.preview.changes.restore import fence_warnings
-from etcd_component.state.last_update import Command
+from etcd_component.state.last_update import RecordedCommand
 from tests.unit.exported import record_of, state_after
 from tests.unit.models import setting
 from tests.unit.plans import plan_of
@@ -18,7 +18,9 @@ from tests.unit.recording import cluster, recorded
 def previous():
     """etcd-1 and etcd-2 were lost when the cluster was restored from etcd-3."""
     state = state_after(recorded(cluster(3)))
-    command = Command("", {"update": "join \\\n --restored 1"}, "joined [etcd-node join done]")
+    command = RecordedCommand(
+        "", {"update": "join \\\n --restored 1"}, "joined [etcd-node join done]"
+    )
     changed = dict.fromkeys(("etcd-1-lost", "etcd-2-lost", "etcd-3-member"), command)
     return replace(state, commands={**state.commands, **changed})
 

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.observe import edit
 from etcd_component.observe.restore_source import locate
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
 from tests.unit.checking import refused
@@ -23,7 +23,7 @@ LATEST = Restore(1, backup="latest")
 
 def of_restore(previous, model):
     plan = edit.observed(stack_plan_of(previous, model), may_connect=False)
-    return checked(plan, Stage.EDIT).refusals
+    return checked(plan, CheckStage.EDIT).refusals
 
 
 @pytest.fixture(scope="module")
@@ -62,11 +62,11 @@ def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
 
 def test_a_restore_from_a_survivor_is_allowed_without_a_quorum(three: LastUpdate) -> None:
     survivor = cluster_with_restore(Restore(1, survivor="etcd-3"), lost=(1, 2))
-    assert refused(three, survivor, stage=Stage.PREDICTION) == []
+    assert refused(three, survivor, stage=CheckStage.PREDICTION) == []
     without = dataclasses.replace(
         survivor, settings=dataclasses.replace(survivor.settings, restore=None)
     )
-    (error,) = refused(three, without, stage=Stage.PREDICTION)
+    (error,) = refused(three, without, stage=CheckStage.PREDICTION)
     assert "restore the data of a survivor (etcd_restore)" in error.remedy
 
 

@@ -12,7 +12,7 @@ from etcd_component.model import Delivery
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.servers import Servers
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.last_update import parse
 from tests.unit.exported import export, record_of
 from tests.unit.recording import cluster, node, record, recorded
@@ -150,7 +150,7 @@ def test_a_password_waits_for_outputs_that_no_update_has_resolved(world, resolve
     with monkeypatch.context() as mocked:
         mocked.setattr(after_steps.sdk, "is_mocked", lambda: True)
         recorded(by_hand)
-    world.read = Reading
+    world.read = ScopesReading
     resolve_late(main=HOSTS)
     partial = Delivery(HOSTS.servers[:1], is_complete=False)
     made = update(model(password="new", delivery=partial), by_hand)

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.model import Delivery
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.procedure import Procedure
-from etcd_component.shared.protocol.delivery import Report
+from etcd_component.shared.protocol.delivery import DeliveryReport
 from tests.unit.simulated_servers import (
     HOSTS,
     MAIN,
@@ -205,7 +205,7 @@ def test_each_visit_names_all_clients_of_the_server(user, failing):
 
     def visit(_, requests):
         asked.append(sorted(each.client for each in requests))
-        return [Report(each.client) for each in requests]
+        return [DeliveryReport(each.client) for each in requests]
 
     world.failing, world.visit = failing, visit
     goal = replace(goal, plan=replace(goal.plan, clients=clients), bundles=bundles)

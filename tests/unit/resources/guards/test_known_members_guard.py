@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.observe import known_members as observed
 from etcd_component.resources.guards import known_members
-from etcd_component.shared.patroni.scope import Reading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
 from tests.unit.demotions import grown, of_members, scope
 from tests.unit.plans import plan_of
@@ -28,7 +28,7 @@ def update(monkeypatch):
 
     def run(model, *scopes, failed=()):
         reading, recording, registered = Future(), Recording(), []
-        reading.set_result(Reading(scopes))
+        reading.set_result(ScopesReading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
 
         async def sit_out(*_):

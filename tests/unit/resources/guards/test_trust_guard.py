@@ -17,7 +17,7 @@ NARROW = {"options": {"tls-min-version": "TLS1.3"}}
 @pytest.fixture
 def check(monkeypatch):
     mock = Mock()
-    monkeypatch.setattr(trust_change.Watch, "check", mock)
+    monkeypatch.setattr(trust_change.TrustChangeWatch, "check", mock)
     sdk = SimpleNamespace(
         is_mocked=lambda: False, show_errors_once=trust_change.sdk.show_errors_once
     )

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display, node_warnings
 from etcd_component.ssh import client
 from etcd_component.state.records.stack import Deletion, StackRecord
@@ -22,7 +22,7 @@ def shown(monkeypatch):
 
 
 def test_each_is_shown_once_with_its_origin(shown):
-    node_warnings.show(Run(), "etcd-1-member", f"{OUTPUT}\n{OUTPUT}")
+    node_warnings.show(EngineRun(), "etcd-1-member", f"{OUTPUT}\n{OUTPUT}")
     assert shown == ["etcd-1: a", "etcd-1-member: c"]
 
 
@@ -30,7 +30,7 @@ def test_each_is_shown_once_with_its_origin(shown):
 def test_an_update_that_kept_the_output_has_none(shown, before, count):
     step = SimpleNamespace(name="a", old_outputs=before, new_outputs={"stdout": OUTPUT})
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
-        runner.run(node_warnings._ran(Run(), step))
+        runner.run(node_warnings._ran(EngineRun(), step))
     assert len(shown) == count
 
 
@@ -43,5 +43,5 @@ def test_only_machines_with_deletions_are_followed_and_a_failure_stops_none(monk
 
     monkeypatch.setattr(client, "prepared", fail)
     deletions = tuple(Deletion(name, "etcd", node(name).login) for name in ("stays", "leaves"))
-    with node_warnings._following(Run(StackRecord(deletions=deletions), commands={"stays"})):
+    with node_warnings._following(EngineRun(StackRecord(deletions=deletions), commands={"stays"})):
         assert asked == ["leaves"]

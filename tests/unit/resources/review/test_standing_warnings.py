@@ -3,8 +3,8 @@
 import pytest
 
 from etcd_component.model import Client, Permission, Restore
-from etcd_component.plan.checks import Stage, checked
-from etcd_component.resources.engine.run import Run
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
 from tests.unit.exported import state_after
@@ -23,5 +23,5 @@ def test_the_advice_to_upgrade_waits_until_a_restore_is_over(monkeypatch, is_res
     restored = cluster(3, clients=CLIENTS, restore=Restore(1, file="a"))
     before = cluster(3, clients=CLIENTS) if is_restoring else restored
     plan = stack_plan_of(state_after(recorded(before)), restored)
-    Reporter(Run()).problems(checked(plan, Stage.ADVICE), Stage.ADVICE)
+    Reporter(EngineRun()).problems(checked(plan, CheckStage.ADVICE), CheckStage.ADVICE)
     assert ("lets a user read all keys" in " ".join(shown)) != is_restoring

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer
@@ -101,7 +101,7 @@ def test_a_later_rejoin_needs_no_data(move):
     ],
 )
 def test_some_edits_need_an_update_of_their_own(before, model, error):
-    errors = "".join(map(str, refused(before, model, stage=Stage.EDIT)))
+    errors = "".join(map(str, refused(before, model, stage=CheckStage.EDIT)))
     assert error in errors if error else not errors
 
 
@@ -114,7 +114,7 @@ def test_a_learner_keeps_its_peer_url_where_etcd_would_call_it_a_voter(edit, ver
     model = with_instance(cluster(2, version=version), 2, learner=True)
     previous = state(recorded(model))
     for seq, expected in ((1, False), (2, is_refused)):
-        errors = refused(previous, with_instance(model, seq, **edit), stage=Stage.EDIT)
+        errors = refused(previous, with_instance(model, seq, **edit), stage=CheckStage.EDIT)
         assert ("the learner etcd-2 cannot get another peer URL" in str(errors)) == expected
 
 
@@ -128,9 +128,9 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
     reached = [*points][: [*points].index(announcing)]
     assert "after etcd-2-config" in reached
     for point in reached:
-        assert refused(points[point], model, stage=Stage.EDIT) == [], point
+        assert refused(points[point], model, stage=CheckStage.EDIT) == [], point
         lost = with_instance(model, 2, lost=True, **edit)
-        assert refused(points[point], lost, stage=Stage.EDIT) == [], point
+        assert refused(points[point], lost, stage=CheckStage.EDIT) == [], point
 
 
 @pytest.mark.parametrize(
@@ -149,7 +149,7 @@ def test_the_data_must_be_at_the_new_address(before, output, problem, error):
     (asked,) = machines.to_ask(plan)
     owner = before.stashed("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)
-    found = checked(having_seen(plan, machines={asked: answer}), Stage.MACHINES)
+    found = checked(having_seen(plan, machines={asked: answer}), CheckStage.MACHINES)
     errors = "".join(map(str, found.refusals))
     assert error in errors if error else not errors
 

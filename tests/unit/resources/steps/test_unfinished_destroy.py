@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import Instance, Restore, User
 from etcd_component.observe import logins
-from etcd_component.plan.checks import Stage, checked
+from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.members import removals
 from etcd_component.preview.removals import leaving
 from etcd_component.resources.review import observation
@@ -161,7 +161,7 @@ def test_the_preview_of_a_plain_update_names_no_other_change():
 def test_another_version_is_described_and_checked(failed):
     assert "are upgraded from etcd 3.6.14 to 3.7.1" in summary(failed, cluster(3, version="3.7.1"))
     old = destroying.stopped_before(created(cluster(3, version="3.5.33")), "etcd-3-guard")
-    (error,) = refused(old, cluster(3, version="3.7.1"), stage=Stage.PREDICTION)
+    (error,) = refused(old, cluster(3, version="3.7.1"), stage=CheckStage.PREDICTION)
     assert "cannot change etcd 3.5.33 to 3.7.1" in str(error)
 
 
@@ -191,15 +191,15 @@ def test_an_earlier_move_is_not_announced_again():
 def test_a_user_cannot_be_removed_by_the_update_that_takes_the_destroy_back():
     model = cluster(3, users=(User("app", ()),))
     state = destroying.stopped_before(created(model), "etcd-3-guard")
-    assert refused(state, model, stage=Stage.EDIT) == []
-    (error,) = refused(state, THREE, stage=Stage.EDIT)
+    assert refused(state, model, stage=CheckStage.EDIT) == []
+    (error,) = refused(state, THREE, stage=CheckStage.EDIT)
     assert "user app cannot be removed in an update that takes back" in str(error)
 
 
 def test_members_whose_credentials_are_deleted_are_not_taken_for_a_new_cluster():
     state = only_nodes_left(created())
     assert record_of(state).under_way == {Operation.DESTROY}
-    (error,) = refused(state, THREE, stage=Stage.PRECONDITION)
+    (error,) = refused(state, THREE, stage=CheckStage.PRECONDITION)
     assert "has deleted root's password from the state, but not uninstalled etcd-1," in str(error)
 
 
@@ -269,5 +269,7 @@ def test_a_machine_that_keeps_a_released_agent_gets_no_removal_check():
 
 
 def refusal_to_leave(state, model):
-    plan = checked(observation.leaving_members(stack_plan_of(state, model)), Stage.UNDO_DESTROY)
+    plan = checked(
+        observation.leaving_members(stack_plan_of(state, model)), CheckStage.UNDO_DESTROY
+    )
     return "".join(map(str, plan.refusals))

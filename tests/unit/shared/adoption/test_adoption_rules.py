@@ -9,7 +9,7 @@ import pytest
 from dev.authority import unlocked
 from etcd_component.etcd_api.members import Member
 from etcd_component.plan.adoption.wanted_member import wanted
-from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.adoption.adoption import choose, mismatches, obstacles
 from etcd_component.shared.adoption.adoption_ways import MOVE
@@ -28,7 +28,7 @@ OFF = Access(False, is_listed=True)
 USED = replace(
     ACCESS,
     users={"app": ("app",)},
-    roles={"app": (Permission("readwrite", "/app/", "/app0"),)},
+    roles={"app": (RangePermission("readwrite", "/app/", "/app0"),)},
 )
 KEY = {"etcd_ca_key": unlocked(CA.key)}
 

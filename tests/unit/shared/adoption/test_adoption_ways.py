@@ -34,7 +34,7 @@ def fixes(source):
     for node in ast.walk(ast.parse(source)):
         match node:
             case (
-                ast.Call(func=ast.Name("Finding"), args=[_, fix])
+                ast.Call(func=ast.Name("MachineFinding"), args=[_, fix])
                 | ast.keyword(arg="fix", value=fix)
                 | ast.Assign(targets=[ast.Name("fix")], value=fix)
                 | ast.AnnAssign(target=ast.Name("fix"), value=fix)
@@ -68,7 +68,9 @@ def test_every_fix_is_a_way_the_move_or_an_edit_of_the_inventory(module):
 
 
 def test_other_advice_is_found():
-    assert unfollowed("Finding(problem, MOVE if old else 'turn TLS on')") == ["'turn TLS on'"]
+    assert unfollowed("MachineFinding(problem, MOVE if old else 'turn TLS on')") == [
+        "'turn TLS on'"
+    ]
 
 
 def test_the_move_names_a_page_that_has_the_pause():

@@ -14,7 +14,7 @@ import pytest
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3 import command, instance_role, temporary
 from etcd_component.shared.backups.stores.s3.client import Patience
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.machine import scratch
 from tests.cloud import ROLES, TOKEN, Role, serving
 from tests.ports import free_port
@@ -27,7 +27,7 @@ def printing(**fields):
 
 
 def test_credentials_are_renewed_early_and_kept_while_the_source_is_down(monkeypatch):
-    first, second = Credentials("a", "s", "t", 1000), Credentials("b", "s", "t", 5000)
+    first, second = S3Credentials("a", "s", "t", 1000), S3Credentials("b", "s", "t", 5000)
     fetch = Mock(side_effect=[first, StoreError("down"), second, StoreError("down")])
     source = temporary.TemporaryCredentials("it", fetch)
 
@@ -59,7 +59,7 @@ def test_credentials_are_renewed_early_and_kept_while_the_source_is_down(monkeyp
     ],
 )
 def test_the_expiration_is_read(text, seconds):
-    assert command.fetch(printing(Expiration=text)) == Credentials("a", "hunter2", "", seconds)
+    assert command.fetch(printing(Expiration=text)) == S3Credentials("a", "hunter2", "", seconds)
 
 
 @pytest.mark.parametrize(

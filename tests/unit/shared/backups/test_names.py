@@ -6,7 +6,7 @@ import dataclasses
 
 import pytest
 
-from etcd_component.shared.backups.backup_names import Backup, BackupName, listing
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, listing
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.backups.table import table
 
@@ -42,12 +42,12 @@ def test_other_file_names_are_not_parsed_as_backups(text: str) -> None:
 @pytest.mark.parametrize(
     ("suffixes", "backup"),
     [
-        ({".db": 9, ".json": 1}, Backup(NAME, size=9)),
-        ({".db": 9, ".json": 1, ".verified.json": 1}, Backup(NAME, is_verified=True, size=9)),
-        ({".db.age": 9, ".json": 1}, Backup(NAME, is_encrypted=True, size=9)),
+        ({".db": 9, ".json": 1}, StoredBackup(NAME, size=9)),
+        ({".db": 9, ".json": 1, ".verified.json": 1}, StoredBackup(NAME, is_verified=True, size=9)),
+        ({".db.age": 9, ".json": 1}, StoredBackup(NAME, is_encrypted=True, size=9)),
         (
             {".db.age": 9, ".json": 1, ".tested.json": 1},
-            Backup(NAME, is_encrypted=True, is_tested=True, size=9),
+            StoredBackup(NAME, is_encrypted=True, is_tested=True, size=9),
         ),
         ({".db": 9}, None),
         ({".json": 1}, None),
@@ -55,7 +55,7 @@ def test_other_file_names_are_not_parsed_as_backups(text: str) -> None:
     ],
 )
 def test_backup_without_snapshot_or_manifest_is_incomplete(
-    suffixes: dict[str, int], backup: Backup
+    suffixes: dict[str, int], backup: StoredBackup
 ) -> None:
     result = listing("etcd", {f"{NAME}{suffix}": size for suffix, size in suffixes.items()})
     assert result.backups == ((backup,) if backup else ())

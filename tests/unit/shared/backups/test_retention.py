@@ -14,20 +14,20 @@ from etcd_component.shared.backups.backup import (
     outdated,
     patience,
 )
-from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 
 HOUR, DAY, WEEK = 3600, 86400, 7 * 86400
 MONDAY = 4 * DAY + 2900 * WEEK
 
 
-def backups(*taken: int, verified: tuple[int, ...] = ()) -> list[Backup]:
+def backups(*taken: int, verified: tuple[int, ...] = ()) -> list[StoredBackup]:
     return [
-        Backup(BackupName(time, 1, "etcd", "0123abcd"), is_verified=time in verified)
+        StoredBackup(BackupName(time, 1, "etcd", "0123abcd"), is_verified=time in verified)
         for time in taken
     ]
 
 
-def pruned_times(stored: list[Backup], **keep: int) -> list[int]:
+def pruned_times(stored: list[StoredBackup], **keep: int) -> list[int]:
     """The times of the backups that are pruned."""
     rules = {"last": 0, "hourly": 0, "daily": 0, "weekly": 0, **keep}
     return [backup.name.taken for backup in outdated(stored, Keep(**rules))]

@@ -14,7 +14,7 @@ import pytest
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError, s3
 from etcd_component.shared.backups.stores.s3 import S3Store
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
 from tests.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
@@ -81,7 +81,7 @@ def test_a_url_with_the_bucket_in_its_host_is_reported(server: Server, store: S3
 
 
 def test_a_key_with_a_typographic_character_is_reported(store: S3Store) -> None:
-    bucket = replace(store.bucket, credentials=Credentials("\u201ckey\u201d", "s"))
+    bucket = replace(store.bucket, credentials=S3Credentials("\u201ckey\u201d", "s"))
     with pytest.raises(StoreError, match="is not ASCII"):
         replace(store, bucket=bucket).files()
 
@@ -221,7 +221,7 @@ def test_bucket_is_part_of_path_or_host_name(style: str, key: str, host: str, pa
 
 
 def test_temporary_credentials_are_renewed_after_a_hang_up(server: Server, store: S3Store) -> None:
-    unused = [Credentials("a", "s", token) for token in "123"]
+    unused = [S3Credentials("a", "s", token) for token in "123"]
     bucket = replace(store.bucket, credentials=TemporaryCredentials("it", unused.pop))
     server.answers = [BUSY, (HANG_UP, b""), EMPTY]
     assert replace(store, bucket=bucket).files() == {}

@@ -7,21 +7,21 @@ from email.message import Message
 import pytest
 
 from etcd_component.shared.backups.stores.s3.client import Bucket
-from etcd_component.shared.backups.stores.s3.errors import Answer, Rejected
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.errors import Rejected, S3Answer
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 
 AMAZON = Bucket(
-    "https://s3.us-east-1.amazonaws.com", "backups", "us-east-1", Credentials("KEY", "s")
+    "https://s3.us-east-1.amazonaws.com", "backups", "us-east-1", S3Credentials("KEY", "s")
 )
-MINIO = Bucket("https://minio:9000", "backups", "us-east-1", Credentials("KEY", "s"))
+MINIO = Bucket("https://minio:9000", "backups", "us-east-1", S3Credentials("KEY", "s"))
 
 
-def error_response(status: int, code: str = "", details: str = "", **headers: str) -> Answer:
+def error_response(status: int, code: str = "", details: str = "", **headers: str) -> S3Answer:
     message = Message()
     for name, value in headers.items():
         message[name.replace("_", "-")] = value
     body = f'<?xml version="1.0"?>\n<Error><Code>{code}</Code>{details}</Error>' if code else ""
-    return Answer(status, message, body.encode())
+    return S3Answer(status, message, body.encode())
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def error_response(status: int, code: str = "", details: str = "", **headers: st
             "bucket backups is in region home, not in us-east-1: set region home",
         ),
         (
-            Bucket(AMAZON.url, "backups", "us-east-1", Credentials("ASIAKEY", "s")),
+            Bucket(AMAZON.url, "backups", "us-east-1", S3Credentials("ASIAKEY", "s")),
             error_response(403, "InvalidAccessKeyId"),
             (
                 f"{AMAZON.url} does not know access key ASIAKEY: use a permanent key, or set"
@@ -113,12 +113,12 @@ def error_response(status: int, code: str = "", details: str = "", **headers: st
         ),
         (
             MINIO,
-            Answer(502, Message(), b"<html>Bad\ngateway</html>"),
+            S3Answer(502, Message(), b"<html>Bad\ngateway</html>"),
             "https://minio:9000 answers with status 502: <html>Bad gateway</html>",
         ),
     ],
 )
-def test_s3_error_message_suggests_a_fix(bucket: Bucket, response: Answer, expected: str) -> None:
+def test_s3_error_message_suggests_a_fix(bucket: Bucket, response: S3Answer, expected: str) -> None:
     assert str(Rejected(response, bucket, "s3:PutObject")) == expected
 
 
@@ -133,7 +133,7 @@ def test_s3_error_message_suggests_a_fix(bucket: Bucket, response: Answer, expec
         (error_response(403, "SignatureDoesNotMatch"), False),
     ],
 )
-def test_only_temporary_s3_errors_are_retried(response: Answer, *, may_pass: bool) -> None:
+def test_only_temporary_s3_errors_are_retried(response: S3Answer, *, may_pass: bool) -> None:
     assert Rejected(response, MINIO, "").may_pass == may_pass
 
 
@@ -160,6 +160,6 @@ def test_only_temporary_s3_errors_are_retried(response: Answer, *, may_pass: boo
     ],
 )
 def test_the_advice_for_another_region_keeps_the_kind_of_endpoint(host, region, advice):
-    bucket = Bucket(f"https://{host}", "backups", region, Credentials("KEY", "s"))
+    bucket = Bucket(f"https://{host}", "backups", region, S3Credentials("KEY", "s"))
     answer = error_response(301, x_amz_bucket_region="us-west-2")
     assert str(Rejected(answer, bucket, "s3:ListBucket")).endswith(advice)

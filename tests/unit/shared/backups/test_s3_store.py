@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.shared.backups.stores import AlreadyThere, DeleteDenied, Locked, StoreError
 from etcd_component.shared.backups.stores.s3.client import Patience
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.backups.stores.s3.temporary import NoRole, TemporaryCredentials
 from tests.cloud import serving
 from tests.unit.shared.backups.stores import open_store
@@ -152,7 +152,7 @@ def with_role(store, fetch, new_role=0):
 
 def test_an_error_that_is_not_about_the_role_is_not_waited_out(bucket):
     bucket.answers = [GONE]
-    fetch = [Credentials("a", "s", token) for token in "12"].pop
+    fetch = [S3Credentials("a", "s", token) for token in "12"].pop
     with pytest.raises(StoreError, match="has no bucket"):
         with_role(bucket.store, fetch, new_role=60).files()
     assert bucket.methods == ["GET"]
@@ -161,12 +161,12 @@ def test_an_error_that_is_not_about_the_role_is_not_waited_out(bucket):
 def test_a_denied_request_is_not_repeated_with_the_same_credentials(bucket):
     bucket.answers = [DENIED]
     with pytest.raises(StoreError, match="the role is denied access"):
-        with_role(bucket.store, lambda: Credentials("a", "s", "t")).files()
+        with_role(bucket.store, lambda: S3Credentials("a", "s", "t")).files()
     assert bucket.methods == ["GET"]
 
 
 def test_a_role_that_is_missing_after_the_wait_is_not_awaited_again(bucket):
-    fetch = Mock(side_effect=[NoRole("attach a profile"), Credentials("a", "s", "t")])
+    fetch = Mock(side_effect=[NoRole("attach a profile"), S3Credentials("a", "s", "t")])
     with pytest.raises(StoreError, match="attach a profile"):
         with_role(bucket.store, fetch).files()
     assert bucket.methods == []

@@ -8,12 +8,12 @@ import pytest
 
 from etcd_component.shared.backups.stores import s3
 from etcd_component.shared.backups.stores.s3.signature import (
-    Credentials,
+    S3Credentials,
     encoded_query,
     signed,
 )
 
-CREDENTIALS = Credentials("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY")
+CREDENTIALS = S3Credentials("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY")
 NOW = 1369353600  # 2013-05-24T00:00:00Z
 
 

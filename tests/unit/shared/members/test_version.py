@@ -8,8 +8,8 @@ from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members.version import (
-    Change,
     Survey,
+    VersionChange,
     data_fault,
     follows,
     is_change,
@@ -27,8 +27,8 @@ def survey(*members: ObservedMember) -> Survey:
     return Survey(members)
 
 
-def change(current: str, version: str, *members: ObservedMember) -> Change:
-    return Change("etcd-1", current, version, survey(*members))
+def change(current: str, version: str, *members: ObservedMember) -> VersionChange:
+    return VersionChange("etcd-1", current, version, survey(*members))
 
 
 # ---- version numbers
@@ -163,7 +163,7 @@ def test_survey_requires_all_voters_to_answer_and_be_healthy(
 def test_a_voter_that_is_down_can_be_cured_once_the_change_has_begun(first: str) -> None:
     half = survey(surveyed(1, first), surveyed(2, ""), surveyed(3, "3.7.3"))
     assert survey_fault(half, "3.7.3") == ""
-    assert in_sentences(objection(Change("etcd-2", "3.6.16", "3.7.3", half))) == ""
+    assert in_sentences(objection(VersionChange("etcd-2", "3.6.16", "3.7.3", half))) == ""
 
 
 def test_no_change_begins_while_a_voter_is_down() -> None:

@@ -11,7 +11,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
-from etcd_component.shared.space.defrag import Attempt, Rule, Situation, Update
+from etcd_component.shared.space.defrag import Attempt, DefragSituation, Rule, Update
 from tests.unit.observed import answering
 
 MIB, NOW = 1024**2, 1_800_000_000
@@ -28,7 +28,7 @@ def member(size=10, in_use=10, number=1, **more):
 
 def situation(own, **more):
     usual = {"has_alarm": False, "is_alone": False, "minute": 720, "now": NOW, "last": Attempt()}
-    return Situation(own, **usual | more)
+    return DefragSituation(own, **usual | more)
 
 
 def attempt(ago, size, futile, compacted=5):

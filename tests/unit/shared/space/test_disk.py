@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from etcd_component.advice.remedy import UP, Action, steps
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.backups.backup import Keep, outdated
-from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.space.disk import (
     Disk,
     copies,
@@ -53,7 +53,9 @@ def test_the_reserve_does_not_shrink_as_backups_fill_the_disk(space, database, p
 def test_a_target_never_holds_more_copies_than_are_planned(keep):
     held, most = [], 0
     for hour in range(24 * 70):
-        held.append(Backup(BackupName(hour * 3600, hour, "etcd", "0"), is_verified=hour % 50 == 0))
+        held.append(
+            StoredBackup(BackupName(hour * 3600, hour, "etcd", "0"), is_verified=hour % 50 == 0)
+        )
         most = max(most, len(held))
         held = sorted({*held} - {*outdated(held, keep)})
     assert copies(keep) - 4 <= most <= copies(keep)

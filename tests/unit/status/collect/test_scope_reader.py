@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.shared.patroni.scope import Reading, Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.collect import members
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader, without_kubernetes
@@ -49,7 +49,9 @@ def test_the_error_has_the_answer_of_etcd_and_the_next_reading_tries_again(serve
 def test_only_a_declared_kubernetes_without_patroni_is_skipped_in_silence():
     def skipped(kinds, *scopes):
         cluster = DesiredCluster("etcd", (), "", "", "", (), clients={kind: kind for kind in kinds})
-        return without_kubernetes(Reading(scopes, skipped=("/a/", "/registry/")), cluster).skipped
+        return without_kubernetes(
+            ScopesReading(scopes, skipped=("/a/", "/registry/")), cluster
+        ).skipped
 
     assert skipped(["kubernetes"]) == ("/a/",)
     assert skipped(["kubernetes"], Scope("/pg/main/")) == skipped([]) == ("/a/", "/registry/")

@@ -6,7 +6,7 @@ import re
 
 from dev.reference.findings_page import declared_types
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
-from etcd_component.status.findings.finders import FINDERS, Stage
+from etcd_component.status.findings.finders import FINDERS, FinderStage
 from etcd_component.status.findings.unfinished import UNFINISHED
 from etcd_component.status.results import Finding, RemedyKind
 from tests.unit.source_code import PACKAGE, called, imports, sources
@@ -37,7 +37,7 @@ def used_names(trees):
 
 def test_every_function_that_finds_things_is_on_the_list():
     """A helper does not take the view, and another function calls it."""
-    listed = {(each.__module__, each.__name__) for stage in Stage for each in FINDERS[stage]}
+    listed = {(each.__module__, each.__name__) for stage in FinderStage for each in FINDERS[stage]}
     used = used_names(users_of_findings().values())
     for path, tree in trees("status/findings/").items():
         module = f"{PACKAGE.name}.{path.removesuffix('.py').replace('/', '.')}"

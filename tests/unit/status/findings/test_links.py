@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component import render
-from etcd_component.resources.engine.run import Run
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review import reporter
 from etcd_component.shared.diagnosis import links, reconnect
 from etcd_component.shared.diagnosis.causes import diagnose
@@ -190,7 +190,7 @@ def test_preview_predicts_no_refusal_of_a_restart_that_is_over(
             observation, seq, settings=settings, readings=readings(seq, faults)
         )
     monkeypatch.setattr(reporter, "display", display := Mock())
-    reporter.Reporter(Run()).drift(stack_plan_of(previous, RESTARTED), [analyze(observation)])
+    reporter.Reporter(EngineRun()).drift(stack_plan_of(previous, RESTARTED), [analyze(observation)])
     warnings = str(display.warn.call_args_list)
     assert "cannot reach etcd-3 on port 2380" in warnings
     assert ("would refuse" in warnings) is is_refused

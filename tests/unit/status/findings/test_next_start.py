@@ -2,8 +2,14 @@
 
 import pytest
 
-from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
-from etcd_component.shared.members.next_start import DATA, DATABASE, INSTALLATION, MACHINE, Obstacle
+from etcd_component.advice.remedy import DEFRAG, UP, Edit, EditKind
+from etcd_component.shared.members.next_start import (
+    DATA,
+    DATABASE,
+    INSTALLATION,
+    MACHINE,
+    StartObstacle,
+)
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.triage import fix
@@ -21,15 +27,17 @@ __all__ = ["observation", "plain_certificates", "predict", "previous", "state"]
 
 
 def lacking(seen, kind, **more):
-    return with_facts(seen, 1, start_obstacles=(Obstacle(kind, "x is missing", "mend x"),), **more)
+    return with_facts(
+        seen, 1, start_obstacles=(StartObstacle(kind, "x is missing", "mend x"),), **more
+    )
 
 
 @pytest.mark.parametrize(
     ("size", "kind", "cure"),
     [
         (3, DATA, Edit("etcd_rejoin", 1, "etcd-1")),
-        (2, DATA, Edit("etcd_restore", Change.SET)),
-        (1, DATA, Edit("etcd_restore", Change.SET)),
+        (2, DATA, Edit("etcd_restore", EditKind.SET)),
+        (1, DATA, Edit("etcd_restore", EditKind.SET)),
         (1, DATABASE, DEFRAG),
     ],
 )

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import Client, Permission, Restore
-from etcd_component.shared.patroni.scope import Reading, Scope, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import renewals
 from etcd_component.status.output.primaries import compared, destroyed, protection, uncompared
@@ -39,42 +39,44 @@ def scope(leader="a", name="main", **fields):
     ],
 )
 def test_each_outcome_has_its_sentence(old, new, words, warns):
-    text, is_warning = compared("etcd", Reading((old,)), Reading((new,)), ())
+    text, is_warning = compared("etcd", ScopesReading((old,)), ScopesReading((new,)), ())
     assert words in text
     assert is_warning == warns
 
 
-@pytest.mark.parametrize("after", [Reading(error="no answer"), Reading((scope(),), is_stale=True)])
+@pytest.mark.parametrize(
+    "after", [ScopesReading(error="no answer"), ScopesReading((scope(),), is_stale=True)]
+)
 def test_unconfirmed_keys_are_not_compared(after):
-    assert "could not tell" in compared("etcd", Reading((scope(),)), after, ())[0]
+    assert "could not tell" in compared("etcd", ScopesReading((scope(),)), after, ())[0]
 
 
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
     clients = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/")),)
-    used, unread = cluster(3, clients=clients), Reading(error="no quorum")
+    used, unread = cluster(3, clients=clients), ScopesReading(error="no quorum")
     state, restored = (
         state_after(recorded(used)),
         cluster(3, clients=clients, restore=Restore(1, file="a")),
     )
     assert "has not checked" in uncompared(plan_of(state, used), unread)
-    assert "has not checked" in uncompared(plan_of(state, restored), Reading())
-    assert not uncompared(plan_of(state, used), Reading())
+    assert "has not checked" in uncompared(plan_of(state, restored), ScopesReading())
+    assert not uncompared(plan_of(state, used), ScopesReading())
     assert not uncompared(plan_of(LastUpdate(), used), unread)
     assert not uncompared(plan_of(state, cluster(3)), unread)
 
 
 def test_a_growth_says_from_when_the_new_members_protect_patroni():
-    state, used = state_after(recorded(cluster(1))), Reading((scope(),))
+    state, used = state_after(recorded(cluster(1))), ScopesReading((scope(),))
     growth = plan_of(state, cluster(3))
     expected = "etcd-2 and etcd-3 protect Patroni from 00:06:30 UTC on, in 320 s"
     assert expected in protection(growth, used, 60, 70)
     assert not protection(growth, used, 60, 390)
-    assert not protection(growth, Reading(), 60, 70)
+    assert not protection(growth, ScopesReading(), 60, 70)
     assert not protection(plan_of(state, cluster(1)), used, 60, 70)
 
 
 def test_many_scopes_take_few_lines():
-    many = Reading(tuple(scope(name=f"s{number}") for number in range(100)))
+    many = ScopesReading(tuple(scope(name=f"s{number}") for number in range(100)))
     text, _ = compared("etcd", many, many, [each.prefix for each in many.scopes[2:]])
     assert text.count("could not tell") == 8
     assert "2 PostgreSQL clusters have the same primary and timeline as before." in text
@@ -82,8 +84,8 @@ def test_many_scopes_take_few_lines():
 
 
 def test_a_destroy_tells_unknown_from_unused():
-    assert "is unknown: no answer" in destroyed("etcd", Reading(error="no answer"))
-    assert not destroyed("etcd", Reading((scope(lease_age=25),)))
+    assert "is unknown: no answer" in destroyed("etcd", ScopesReading(error="no answer"))
+    assert not destroyed("etcd", ScopesReading((scope(lease_age=25),)))
 
 
 @pytest.mark.parametrize(
@@ -106,10 +108,10 @@ def test_it_waits_for_a_renewal_after_the_last_change(
 
     def read():
         now = sum(slept)
-        reading = Reading((scope(lease_age=age(now)),), began=now, ended=now)
+        reading = ScopesReading((scope(lease_age=age(now)),), began=now, ended=now)
         return replace(reading, term=2 + (now >= election))
 
-    _, stopped = renewals.awaited(read, Reading((scope(leader_before),)))
+    _, stopped = renewals.awaited(read, ScopesReading((scope(leader_before),)))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)
 
 
@@ -118,16 +120,16 @@ def test_it_waits_for_a_renewal_after_the_last_change(
     [("a", "primary a; which one it had"), ("b", "primary b; which one"), ("", "has no leader")],
 )
 def test_stale_keys_do_not_name_the_former_primary(leader, words):
-    before = Reading((scope(),), is_stale=True)
-    text, is_warning = compared("etcd", before, Reading((scope(leader),)), ())
+    before = ScopesReading((scope(),), is_stale=True)
+    text, is_warning = compared("etcd", before, ScopesReading((scope(leader),)), ())
     assert words in text
     assert is_warning == (not leader)
 
 
 def test_an_update_and_a_destroy_say_what_they_have_not_seen():
-    part, nothing = Reading((scope(),), skipped=("/app/",)), Reading(skipped=("/app/",))
+    part, nothing = ScopesReading((scope(),), skipped=("/app/",)), ScopesReading(skipped=("/app/",))
     assert "below /app/" in compared("etcd", part, part, ())[0]
     assert all("below /app/" in destroyed("etcd", each) for each in (part, nothing))
     assert uncompared(plan_of(state_after(recorded(cluster(3))), cluster(3)), nothing)
-    assert "is unknown" in destroyed("etcd", Reading(is_stale=True))
-    assert "may be outdated" in destroyed("etcd", Reading((scope(),), is_stale=True))
+    assert "is unknown" in destroyed("etcd", ScopesReading(is_stale=True))
+    assert "may be outdated" in destroyed("etcd", ScopesReading((scope(),), is_stale=True))

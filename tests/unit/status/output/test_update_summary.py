@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import Restore
 from etcd_component.shared.protocol.result import Result
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state.last_update import LastUpdate, RecordedCommand
 from etcd_component.status.output.update_summary import done
 from tests.unit.exported import state_after
 from tests.unit.models import with_instance
@@ -21,7 +21,7 @@ def ran(step, *numbers, **result):
 
 def summary(outputs, before=None, model=None):
     state = state_after(recorded(cluster(3)))
-    commands = {name: Command(name, {}, stdout) for name, stdout in (before or {}).items()}
+    commands = {name: RecordedCommand(name, {}, stdout) for name, stdout in (before or {}).items()}
     previous = replace(state, commands={**state.commands, **commands})
     return done(plan_of(previous, model or cluster(3)), outputs).removeprefix(
         "Done in cluster etcd: "

@@ -8,14 +8,14 @@ from typing import NamedTuple
 
 import pytest
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Command, Edit, by_hand
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, EditKind, by_hand
 from etcd_component.advice.terms import Terms
 from etcd_component.cli.commands import status as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis import causes
 from etcd_component.shared.diagnosis.cause import Cause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
-from etcd_component.shared.members.next_start import DATA, Obstacle
+from etcd_component.shared.members.next_start import DATA, StartObstacle
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.analysis import analyze
@@ -92,7 +92,9 @@ FAULTS = {
     "port in use": Fault(down(crash="address already in use"), (Action.OTHER,), True),
     "data lost": Fault(down(stage="lost", data="none"), REJOIN, True),
     "data broken": Fault(down(crash="tocommit", crash_kind="data"), REJOIN, True),
-    "WAL deleted": Fault(node(stage="lost", start_obstacles=(Obstacle(DATA, "gone"),)), REJOIN),
+    "WAL deleted": Fault(
+        node(stage="lost", start_obstacles=(StartObstacle(DATA, "gone"),)), REJOIN
+    ),
     "unresolved": Fault(unresolved, (Action.MEND_NETWORK,), True),
     "unmounted": Fault(down(stage="lost", missing_mount="/data"), ("mount ",), True),
     "no leader": Fault(member(**NO_LEADER), (Action.LOOK,), True),
@@ -249,7 +251,7 @@ def test_a_machine_that_is_off_is_started_before_a_move_is_finished(well, seq):
 
 def test_several_steps_are_numbered_in_the_words_of_the_reader(report_of):
     report = report_of({2: "full of data"})
-    assert fix.steps_of(report) == (Edit("etcd_quota", Change.RAISE), UP, DEFRAG)
+    assert fix.steps_of(report) == (Edit("etcd_quota", EditKind.RAISE), UP, DEFRAG)
     assert closing(report) == (
         "Fix:\n  1. Raise etcd_quota in the inventory.\n  2. Run `pulumi up`.\n"
         "  3. Run `etcd-cluster defrag`.\n"

@@ -21,9 +21,9 @@ from etcd_component.shared.backups.stores import (
     StoreError,
 )
 from etcd_component.shared.backups.stores.s3 import command, instance_role
-from etcd_component.shared.backups.stores.s3.client import Body, Bucket, Patience, Request
+from etcd_component.shared.backups.stores.s3.client import Body, Bucket, Patience, S3Request
 from etcd_component.shared.backups.stores.s3.errors import RETENTION, Rejected
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
 from etcd_component.shared.io import files
 from etcd_component.shared.io.proxy import Proxy
@@ -72,7 +72,7 @@ class S3Store:
             raise AlreadyThere(f"{key} exists already in bucket {self.bucket.name}")
         upload = secrets.token_hex(16)
         permission = f"s3:PutObject and {RETENTION}" if self.lock_days else "s3:PutObject"
-        request = Request("PUT", permission, key, {}, self._headers(upload))
+        request = S3Request("PUT", permission, key, {}, self._headers(upload))
         try:
             self._upload(request, source)
         except OSError as error:
@@ -89,7 +89,7 @@ class S3Store:
 
     def get(self, name: str, target: Path) -> None:
         """Written as it comes. What is there of a file that does not come whole is removed."""
-        request = Request("GET", "s3:GetObject", f"{self.prefix}{name}")
+        request = S3Request("GET", "s3:GetObject", f"{self.prefix}{name}")
         try:
             with stores.downloading(target) as stream:
                 self.bucket.request(request, lambda response: _save(response, stream, target))
@@ -113,7 +113,7 @@ class S3Store:
     def _delete(self, key: str, query: Mapping[str, str], headers: Message) -> None:
         """`headers` are those of the object. Raises Locked, DeleteDenied, StoreError."""
         try:
-            self.bucket.request(Request("DELETE", "s3:DeleteObject", key, query))
+            self.bucket.request(S3Request("DELETE", "s3:DeleteObject", key, query))
         except Rejected as error:
             locked = f"{key} in bucket {self.bucket.name} is locked"
             until = headers.get("x-amz-object-lock-retain-until-date", "")
@@ -130,7 +130,9 @@ class S3Store:
         """Abort uploads in parts that were interrupted, because their parts cost space."""
         query = {"uploads": "", "prefix": self.prefix, "delimiter": "/"}
         following = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
-        pages = self._pages(Request("GET", "s3:ListBucketMultipartUploads", query=query), following)
+        pages = self._pages(
+            S3Request("GET", "s3:ListBucketMultipartUploads", query=query), following
+        )
         for upload in [upload for page in pages for upload in page.findall("{*}Upload")]:
             key = _text(upload, "Key")
             is_here = key.startswith(self.prefix)
@@ -144,7 +146,7 @@ class S3Store:
         try:
             return {
                 _text(entry, "Key")[len(self.prefix) :]: int(_text(entry, "Size"))
-                for page in self._pages(Request("GET", "s3:ListBucket", query=query), following)
+                for page in self._pages(S3Request("GET", "s3:ListBucket", query=query), following)
                 for entry in page.findall("{*}Contents")
                 # The object of the "folder" itself, which consoles create.
                 if _text(entry, "Key") != self.prefix
@@ -158,7 +160,7 @@ class S3Store:
                 f"{self.bucket.url} is the URL of a bucket: remove the bucket's name from `url`"
             ) from None
 
-    def _pages(self, request: Request, following: Mapping[str, str]) -> Iterator[ET.Element]:
+    def _pages(self, request: S3Request, following: Mapping[str, str]) -> Iterator[ET.Element]:
         """All answers; `following` maps parameters of the next request to what an answer says."""
         query = dict(request.query)
         while True:
@@ -171,7 +173,7 @@ class S3Store:
                 raise StoreError(f"{self.bucket.url} repeats one page of a list: update the server")
             query.update(position)
 
-    def _document(self, request: Request) -> ET.Element:
+    def _document(self, request: S3Request) -> ET.Element:
         try:
             root = ET.fromstring(self.bucket.request(request).body)  # noqa: S314 - it has our backups
         except (ET.ParseError, LookupError, ValueError):
@@ -186,7 +188,7 @@ class S3Store:
     def _head(self, key: str) -> Message | None:
         """What is known of an object; None where there is none."""
         try:
-            return self.bucket.request(Request("HEAD", "s3:GetObject", key)).headers
+            return self.bucket.request(S3Request("HEAD", "s3:GetObject", key)).headers
         except Rejected as error:
             if error.answer.status == http.client.NOT_FOUND:
                 return None
@@ -202,7 +204,7 @@ class S3Store:
             headers["x-amz-object-lock-retain-until-date"] = time.strftime(f"{_ISO}Z", until)
         return headers
 
-    def _upload(self, put: Request, source: Path) -> None:
+    def _upload(self, put: S3Request, source: Path) -> None:
         """Upload a file, and begin again if another write of its key was under way.
 
         After such a conflict, AWS does not complete the parts that it already has.
@@ -221,7 +223,7 @@ class S3Store:
             else:
                 return
 
-    def _create(self, request: Request, seconds: float = 0) -> None:
+    def _create(self, request: S3Request, seconds: float = 0) -> None:
         """Send the request that makes an object, which must be new."""
         only_new = replace(request, headers={**request.headers, "If-None-Match": "*"})
         try:
@@ -231,7 +233,7 @@ class S3Store:
                 raise
             self.bucket.request(request, seconds=seconds)
 
-    def _begin(self, put: Request) -> str:
+    def _begin(self, put: S3Request) -> str:
         """The ID of a new upload in parts; empty if the access key may only upload whole files.
 
         In SeaweedFS, `s3:PutObject` does not cover uploads in parts.
@@ -250,12 +252,12 @@ class S3Store:
             for number, offset in enumerate(range(0, size, self.part_size), 1):
                 query = {"partNumber": str(number), "uploadId": upload_id}
                 body = Body.of_file(source, offset, self.part_size)
-                part = Request("PUT", "s3:PutObject", key, query, body=body)
+                part = S3Request("PUT", "s3:PutObject", key, query, body=body)
                 tag = self.bucket.request(part).headers["ETag"]
                 parts.append(f"<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>")
             text = f"<CompleteMultipartUpload>{''.join(parts)}</CompleteMultipartUpload>".encode()
             body = Body.of(lambda: (text,))
-            end = Request("POST", "s3:PutObject", key, {"uploadId": upload_id}, body=body)
+            end = S3Request("POST", "s3:PutObject", key, {"uploadId": upload_id}, body=body)
             self._create(end, self.bucket.patience.assembly)
         except BaseException:
             # What stays because the server is away is for `clean_up`.
@@ -264,7 +266,7 @@ class S3Store:
             raise
 
     def _abort(self, key: str, upload_id: str) -> None:
-        request = Request("DELETE", "s3:AbortMultipartUpload", key, {"uploadId": upload_id})
+        request = S3Request("DELETE", "s3:AbortMultipartUpload", key, {"uploadId": upload_id})
         try:
             self.bucket.request(request)
         except Rejected as error:
@@ -332,9 +334,9 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     parts = urlsplit(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.query or parts.username:
         raise StoreError("the URL of S3 must begin with https:// or http://, and have no login")
-    source: Credentials | TemporaryCredentials
+    source: S3Credentials | TemporaryCredentials
     if credentials == "keys":
-        source = Credentials(access_key, secret_key)
+        source = S3Credentials(access_key, secret_key)
     elif credentials == "instance_role" and metadata_url and on_node:
         source = TemporaryCredentials(
             "the instance role", lambda: instance_role.fetch(metadata_url), may_be_new=True

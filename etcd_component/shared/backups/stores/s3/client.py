@@ -16,8 +16,8 @@ from urllib.parse import quote, urlsplit
 from etcd_component.etcd_api.connection import dial, reason, whole
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted, ConnectionLost
 from etcd_component.shared.backups.stores import StoreError
-from etcd_component.shared.backups.stores.s3.errors import Addressee, Answer, Rejected
-from etcd_component.shared.backups.stores.s3.signature import Credentials, encoded_query, signed
+from etcd_component.shared.backups.stores.s3.errors import Addressee, Rejected, S3Answer
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials, encoded_query, signed
 from etcd_component.shared.backups.stores.s3.temporary import (
     NoRole,
     TemporaryCredentials,
@@ -96,7 +96,7 @@ NOTHING = Body.of(lambda: ())
 
 
 @dataclass(frozen=True)
-class Request:
+class S3Request:
     """One request about a bucket, or about the object `key` in it."""
 
     method: str
@@ -121,10 +121,10 @@ class Bucket(Addressee):
 
     def request(
         self,
-        request: Request,
+        request: S3Request,
         receive: Callable[[http.client.HTTPResponse], bytes] = whole,
         seconds: float = 0,
-    ) -> Answer:
+    ) -> S3Answer:
         """Send a request until it succeeds or cannot; `receive` takes the body of a success.
 
         `seconds` replaces the patience for an answer. Raises Rejected, StoreError.
@@ -133,7 +133,7 @@ class Bucket(Addressee):
         pause = self.patience.pause
         for left in range(self.patience.retries, -1, -1):
             try:
-                if isinstance(self.credentials, Credentials):
+                if isinstance(self.credentials, S3Credentials):
                     return send(self.credentials)
                 return _once_valid(send, self.credentials, self.patience)
             except Rejected as error:
@@ -153,11 +153,11 @@ class Bucket(Addressee):
 
     def _once(
         self,
-        request: Request,
+        request: S3Request,
         receive: Callable[[http.client.HTTPResponse], bytes],
         seconds: float,
-        credentials: Credentials,
-    ) -> Answer:
+        credentials: S3Credentials,
+    ) -> S3Answer:
         """Raises Rejected, ApiError, ProxyError."""
         host, path = self._address(request.key)
         forwarder = self.proxy if urlsplit(self.url).scheme == "http" else None
@@ -193,7 +193,7 @@ class Bucket(Addressee):
         if credentials.session_token and not is_success:
             # An error page may repeat the request.
             content = content.replace(credentials.session_token.encode(), b"...")
-        answer = Answer(response.status, response.headers, content)
+        answer = S3Answer(response.status, response.headers, content)
         # Parts are assembled behind a status that was sent before.
         if not is_success or b"<Error>" in content.lstrip()[:200]:
             raise Rejected(answer, self, request.permission)
@@ -236,8 +236,8 @@ class Bucket(Addressee):
 
 
 def _once_valid(
-    send: Callable[[Credentials], Answer], source: TemporaryCredentials, patience: Patience
-) -> Answer:
+    send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials, patience: Patience
+) -> S3Answer:
     """Send a request. The first one that gets an answer waits for a new role to become valid."""
     deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
     while True:
@@ -258,7 +258,7 @@ def _once_valid(
             return answer
 
 
-def _renewing(send: Callable[[Credentials], Answer], source: TemporaryCredentials) -> Answer:
+def _renewing(send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials) -> S3Answer:
     """Send a request, and once more if it is refused and the source has other credentials."""
     used = source.current()
     try:
@@ -278,7 +278,7 @@ def _renewing(send: Callable[[Credentials], Answer], source: TemporaryCredential
 
 
 def _send(
-    line: http.client.HTTPConnection, request: Request, url: str, headers: Mapping[str, str]
+    line: http.client.HTTPConnection, request: S3Request, url: str, headers: Mapping[str, str]
 ) -> None:
     """Send as much as the server takes: it may answer before it has the whole body.
 

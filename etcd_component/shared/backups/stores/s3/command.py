@@ -22,7 +22,7 @@ from etcd_component.shared.machine.paths import SEARCH_PATH
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from etcd_component.shared.backups.stores.s3.signature import Credentials
+    from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 
 _SANDBOX = (
     ". In the backup service it sees no home directories, and should write only to $HOME"
@@ -30,7 +30,7 @@ _SANDBOX = (
 )
 
 
-def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> Credentials:
+def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Credentials:
     """Run the command for at most `seconds`. Raises StoreError.
 
     On a node it gets the same environment whether a timer or a person starts it. Elsewhere it

@@ -23,7 +23,7 @@ from etcd_component.shared.values.parsing import captured
 if TYPE_CHECKING:
     from email.message import Message
 
-    from etcd_component.shared.backups.stores.s3.signature import Credentials
+    from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 
 RETENTION = "s3:PutObjectRetention"
 """The permission to lock an object."""
@@ -45,7 +45,7 @@ _FULL = {
 class Rejected(StoreError):
     """The server answers with an error."""
 
-    def __init__(self, answer: Answer, to: Addressee, permission: str) -> None:
+    def __init__(self, answer: S3Answer, to: Addressee, permission: str) -> None:
         """`permission` is what the request needs, such as `s3:PutObject`."""
         super().__init__(_explanation(answer, to, permission))
         self.answer = answer
@@ -77,11 +77,11 @@ class Addressee:
     """Of the server, without the bucket."""
     name: str
     region: str
-    credentials: Credentials | TemporaryCredentials
+    credentials: S3Credentials | TemporaryCredentials
 
 
 @dataclass(frozen=True)
-class Answer:
+class S3Answer:
     """An answer of the server. Its properties are those of an error."""
 
     status: int
@@ -110,7 +110,7 @@ class Answer:
         return html.unescape(text).strip()
 
 
-def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
+def _explanation(answer: S3Answer, to: Addressee, permission: str) -> str:
     code, message = answer.code, answer.message
     is_elsewhere = code in _WRONG_REGION or answer.status in _REDIRECTS
     if is_elsewhere and answer.region and (advice := _wrong_region(answer.region, to)):
@@ -181,7 +181,7 @@ def _wrong_region(region: str, to: Addressee) -> str:
     return f"bucket {to.name} is in region {region}, not in {used}: set {' and '.join(fixes)}"
 
 
-def _wrong_clock(answer: Answer, to: Addressee) -> str:
+def _wrong_clock(answer: S3Answer, to: Addressee) -> str:
     try:
         difference = time.time() - parsedate_to_datetime(answer.headers["Date"]).timestamp()
     except (TypeError, ValueError):

@@ -19,7 +19,7 @@ from etcd_component.shared.backups.stores.s3.temporary import NoRole, Unavailabl
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.shared.backups.stores.s3.signature import Credentials
+    from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 
 _TOKEN_HEADER = "X-aws-ec2-metadata-token"  # noqa: S105
 _ROLES = "/latest/meta-data/iam/security-credentials/"
@@ -33,7 +33,7 @@ _HOP_LIMIT = (
 )
 
 
-def fetch(url: str) -> Credentials:
+def fetch(url: str) -> S3Credentials:
     """Ask the metadata service at `url`, with a new session. Raises NoRole, Unavailable.
 
     Any failure may pass, because the service can end a session or cut an answer off.

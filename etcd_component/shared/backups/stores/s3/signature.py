@@ -20,7 +20,7 @@ _ALGORITHM = "AWS4-HMAC-SHA256"
 
 
 @dataclass(frozen=True)
-class Credentials:
+class S3Credentials:
     """An access key with its secret."""
 
     access_key: str
@@ -36,7 +36,7 @@ def encoded_query(query: Mapping[str, str]) -> str:
 
 
 def signed(
-    credentials: Credentials,
+    credentials: S3Credentials,
     region: str,
     request: tuple[str, str, str],
     headers: Mapping[str, str],

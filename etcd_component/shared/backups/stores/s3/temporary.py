@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.backups.stores import StoreError
-from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -42,14 +42,14 @@ class TemporaryCredentials:
 
     holder: str
     """Who has them, for messages."""
-    fetch: Callable[[], Credentials]
+    fetch: Callable[[], S3Credentials]
     """Raises StoreError."""
     may_be_new: bool = False
     """Whether they are those of a role that may not have reached all of AWS yet."""
-    _held: Credentials | None = None
+    _held: S3Credentials | None = None
     _renewal: float = 0
 
-    def current(self) -> Credentials:
+    def current(self) -> S3Credentials:
         """The credentials for the next request. Raises StoreError.
 
         Only the server decides that they have expired, because this machine's clock may be wrong.
@@ -82,9 +82,9 @@ def document_in(content: bytes) -> dict[str, Any]:
     raise ValueError("it is not one JSON object")
 
 
-def credentials_in(document: Mapping[str, Any], token: str) -> Credentials:
+def credentials_in(document: Mapping[str, Any], token: str) -> S3Credentials:
     """`token` is the name of the session token. Raises ValueError, which repeats no value."""
-    return Credentials(
+    return S3Credentials(
         _word(document, "AccessKeyId"),
         _word(document, "SecretAccessKey"),
         _word(document, token) if document.get(token) else "",
