@@ -150,12 +150,12 @@ COMMANDS = {
         locks=(),
     ),
     "leader-zone": Subcommand(
-        "member.leader_zone:configure",
+        "member.turns.leader_zone:configure",
         "prefer these voters in every handover from now on",
         options.LeaderZoneOptions,
     ),
     "place-leader": Subcommand(
-        "member.leader_zone:place",
+        "member.turns.leader_zone:place",
         "hand the leadership to one of these voters, unless one has it (credentials on stdin)",
         options.LeaderOptions,
         limit=60,
@@ -361,13 +361,13 @@ COMMANDS = {
         "fence.watch", "stop the member once a peer serves a later restore; called by its own unit"
     ),
     "relay": _unlocked(
-        "member.relay",
+        "member.process.relay",
         "run etcd while its member list has former addresses; called by its unit",
         needs_root=False,
         raw=True,
     ),
     "stamp": _unlocked(
-        "member.start:stamp", "record what etcd is started with; called by its unit"
+        "member.process.start:stamp", "record what etcd is started with; called by its unit"
     ),
 }
 

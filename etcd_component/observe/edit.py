@@ -2,14 +2,9 @@
 
 from dataclasses import replace
 
-from etcd_component.observe import (
-    client_servers,
-    clocks,
-    installed_instances,
-    known_members,
-    patroni,
-    restore_file,
-)
+from etcd_component.observe.clients import client_servers, known_members, patroni
+from etcd_component.observe.nodes import clocks, installed_instances
+from etcd_component.observe.restore import restore_file
 from etcd_component.plan.types import StackPlan
 
 

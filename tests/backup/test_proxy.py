@@ -19,7 +19,7 @@ from tests.cloud import Role, serving
 from tests.loopback import only_loopback
 from tests.ports import free_port
 from tests.proxy import LOGIN, PASSWORD, running
-from tests.unit.recording import node
+from tests.unit.helpers.program.recording import node
 
 __all__ = ["bucket", "only_loopback", "source"]
 

@@ -10,7 +10,7 @@ from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import EtcdError
 from etcd_component.shared.patroni.reader import read
 from tests.backup.local_etcd import programs, serving
-from tests.unit.moving import keys
+from tests.unit.helpers.clients.moving import keys
 
 __all__ = ["programs"]
 

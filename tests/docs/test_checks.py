@@ -8,7 +8,7 @@ from etcd_component.manual import pages
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.output import formats
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported, healthy, plain_certificates
 
 __all__ = ["plain_certificates"]

@@ -19,8 +19,8 @@ from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import Instance, Monitor, Settings, releases
 from etcd_component.model.errors import InvalidValue
 from tests.docs.pages import PAGES, ROOT, sources
-from tests.unit.recording import cluster, node, recorded
-from tests.unit.source_code import FLOOR
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.source_code import FLOOR
 
 CONFIGURATION = (ROOT / "docs/reference/configuration.md").read_text()
 READMES_BESIDE_CODE = [ROOT / "tests/README.md", *sorted(ROOT.glob("dev/*/README.md"))]

@@ -11,7 +11,7 @@ from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
 from tests import documented
 from tests.live.readme import Step, missing_output, script, steps
-from tests.unit.loading import load_clusters
+from tests.unit.helpers.model.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])

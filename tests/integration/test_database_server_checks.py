@@ -10,8 +10,8 @@ from dev.clients.patroni_layouts import LAYOUTS
 from etcd_component.advice import database_servers
 from tests.database_servers import is_as_demanded
 from tests.docs.pages import ROOT
-from tests.unit.demotions import PG, SECOND, planned, said, used
-from tests.unit.models import with_all
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.plan.demotions import PG, SECOND, planned, said, used
 
 EDITS = {
     "login": (used(clients=(PG, SECOND)), used(clients=(replace(PG, password="new"), SECOND))),

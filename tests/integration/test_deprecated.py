@@ -23,7 +23,7 @@ from etcd_component.model import deprecated
 from etcd_component.resources.components import program
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.conftest import cluster, context, read
-from tests.unit.recording import node, record
+from tests.unit.helpers.program.recording import node, record
 
 __all__ = ["cluster", "context", "read"]
 

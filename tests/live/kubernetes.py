@@ -11,7 +11,7 @@ from pathlib import Path
 import requests
 
 from dev.driver.stack import CHECKOUT
-from etcd_component.agent.member.scratch_etcd import free_ports
+from etcd_component.agent.member.process.scratch_etcd import free_ports
 
 RELEASE = "kubernetes-server=1.34.3"
 OBJECTS = "/api/v1/namespaces/default/secrets"

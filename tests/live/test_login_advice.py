@@ -10,7 +10,7 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import follow_sudo_advice, new_host_keys, sudo_rules
-from etcd_component.observe import logins
+from etcd_component.observe.connections import logins
 from etcd_component.ssh import LoginError, LoginSettings
 from tests.integration.conftest import agent  # noqa: F401 - a fixture
 from tests.live.conftest import inventory

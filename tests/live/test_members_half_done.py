@@ -12,7 +12,7 @@ from etcd_component.state import last_update
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
-from tests.unit.exported import record_of
+from tests.unit.helpers.state.exported import record_of
 
 pytestmark = pytest.mark.feature("members")
 

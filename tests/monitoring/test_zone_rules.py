@@ -10,7 +10,7 @@ from dev.lab.cache import cache_home, locked
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from tests.monitoring.tools import run
-from tests.unit.zoned import zoned
+from tests.unit.helpers.model.zoned import zoned
 
 CASES = {
     # The model, the members that are down, the margins by zone, and the zones with an alert.

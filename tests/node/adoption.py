@@ -14,7 +14,7 @@ from dev.nodes import foreign
 from etcd_component.inventory import load
 from etcd_component.state import last_update
 from tests.node.members import Members
-from tests.unit.exported import stack_of
+from tests.unit.helpers.state.exported import stack_of
 
 ROOT = Path(__file__).parents[2]
 NEW = last_update.parse({"version": 3, "deployment": {}})

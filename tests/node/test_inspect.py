@@ -9,15 +9,15 @@ import yaml
 
 from dev.lab import Lab
 from dev.nodes import foreign
-from etcd_component.observe import running_etcd
-from etcd_component.observe.adoption import inspected
+from etcd_component.observe.existing_etcd import running_etcd
+from etcd_component.observe.existing_etcd.adoption import inspected
 from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from tests.node.adoption import NEW, inspect, planned
-from tests.unit.checking import having_seen
-from tests.unit.plans import plan_of, stack_plan_of
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 

@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.cli.commands import destroy
 from etcd_component.model.resource_types import COMMAND
-from etcd_component.observe import logins
+from etcd_component.observe.connections import logins
 from etcd_component.state import editing
 from tests.scripts.conftest import Project
 

@@ -20,7 +20,7 @@ from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.io import output
 from etcd_component.status.collect import signs_of_life
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
-from tests.unit.loading import load_clusters
+from tests.unit.helpers.model.loading import load_clusters
 
 PRIVATE_KEY = (
     "-----BEGIN OPENSSH PRIVATE KEY-----\nbm90IGEga2V5\n-----END OPENSSH PRIVATE KEY-----\n"

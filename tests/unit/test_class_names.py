@@ -3,7 +3,7 @@
 import ast
 from collections import defaultdict
 
-from tests.unit.source_code import sources
+from tests.unit.helpers.source_code import sources
 
 SHARED = {
     # The same instance as it is declared, as a resource, and on its node.

@@ -29,16 +29,16 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.facts import parse
 from etcd_component.status.output.formats import as_text
 from tests.dependents import patroni
-from tests.unit.adoption_site import site
 from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import system
 from tests.unit.agent.installed import HAS_JOINED, member, stamp
 from tests.unit.agent.leaving import THREE, leave_without
 from tests.unit.cli.inspections import on
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster
-from tests.unit.running import found
+from tests.unit.helpers.etcd.running import found
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.adoption_site import site
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import plain_certificates, three, with_facts
 from tests.unit.status.reports import finding_of
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.source_code import FLOOR, PACKAGE, imports
+from tests.unit.helpers.source_code import FLOOR, PACKAGE, imports
 
 ALONE = {
     "advice": set(),

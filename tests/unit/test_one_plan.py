@@ -7,9 +7,9 @@ from pathlib import PurePath
 import pytest
 
 from etcd_component.plan import build
-from tests.unit.exported import state_after
-from tests.unit.recording import cluster, record, recorded
-from tests.unit.source_code import PACKAGE, faults, imports, sources
+from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.source_code import PACKAGE, faults, imports, sources
+from tests.unit.helpers.state.exported import state_after
 
 NO_STEPS = {
     "run": "holds the record for the review",

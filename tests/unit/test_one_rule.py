@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component import render
-from etcd_component.agent.member import start
+from etcd_component.agent.member.process import start
 from etcd_component.agent.system import exposition
 from etcd_component.model import Cluster
 from etcd_component.monitoring import bundle

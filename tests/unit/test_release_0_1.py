@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.install import release_0_1 as node_files
-from etcd_component.agent.member import own_files
+from etcd_component.agent.member.installation import own_files
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime import formats as node_formats
 from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
@@ -23,10 +23,10 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.state import backend, formats, last_update, release_0_1
 from etcd_component.state.values import as_secret
 from tests.unit.agent.fake_machine import machine
-from tests.unit.exported import record_of
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import recorded
-from tests.unit.stored_by_0_1 import (
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import record_of
+from tests.unit.helpers.state.stored_by_0_1 import (
     KEY,
     LATER,
     MONITOR,

@@ -20,10 +20,10 @@ from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
-from tests.unit.exported import stack_of
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import recorded
-from tests.unit.stored_by_0_2 import INVENTORY, NODE, PREVIOUS
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import stack_of
+from tests.unit.helpers.state.stored_by_0_2 import INVENTORY, NODE, PREVIOUS
 
 __all__ = ["machine"]
 

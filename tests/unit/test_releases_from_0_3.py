@@ -23,8 +23,8 @@ from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
-from tests.unit.plans import plan_of
-from tests.unit.recording import record, recorded
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import record, recorded
 
 __all__ = ["machine"]
 

@@ -15,9 +15,11 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
-from etcd_component.agent.member import defrag_wait, software, split_brain
-from etcd_component.agent.member.readiness import as_it_runs
-from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.member.checks import split_brain
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process.readiness import as_it_runs
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
+from etcd_component.agent.member.turns import defrag_wait
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
 from etcd_component.agent.backup.targets import open_store
-from etcd_component.agent.member import unit_names
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts, timers

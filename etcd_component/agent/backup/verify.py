@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from urllib.request import ProxyHandler, build_opener
 
 from etcd_component.agent.etcd.snapshot_file import complaint
-from etcd_component.agent.member.scratch_etcd import (
+from etcd_component.agent.member.process.scratch_etcd import (
     LOOPBACK,
     NotRestorable,
     ScratchEtcd,

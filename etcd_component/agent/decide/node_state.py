@@ -127,7 +127,7 @@ class NodeState:
 
     # ---- starts and versions
     started_with: str = ""
-    """The record of etcd's last start since the boot; see `member.start.start_inputs`."""
+    """The record of etcd's last start since the boot; see `member.process.start.start_inputs`."""
     started_at: float = 0
     """When that was, in seconds since 1970."""
     version: str = ""

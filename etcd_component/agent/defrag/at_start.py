@@ -8,7 +8,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import config_file, readiness, software, start
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import readiness, start
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api import minors

@@ -16,7 +16,8 @@ from etcd_component.agent.defrag.waiting import FIX, Postponed
 from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.member import space, start
+from etcd_component.agent.member.data import space
+from etcd_component.agent.member.process import start
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd

@@ -11,8 +11,10 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.member import defrag_wait, leader_zone, next_start, space
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import next_start
+from etcd_component.agent.member.data import space
+from etcd_component.agent.member.turns import defrag_wait, leader_zone
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.waits import attempts

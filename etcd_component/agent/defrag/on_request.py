@@ -11,7 +11,7 @@ from etcd_component.agent.defrag import at_start, waiting
 from etcd_component.agent.defrag.job import DefragJob
 from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import space as member_space
+from etcd_component.agent.member.data import space as member_space
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import print_json, refuse, warn

@@ -10,8 +10,8 @@ from etcd_component.advice.remedy import DEFRAG, UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.leadership import hand_over
-from etcd_component.agent.member import gate
-from etcd_component.agent.member.restart_lock import Occupied
+from etcd_component.agent.member.turns import gate
+from etcd_component.agent.member.turns.restart_lock import Occupied
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal, doing, say
 from etcd_component.shared.members.gate import decide as decide_gate
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.agent.member.restart_lock import Turn
+    from etcd_component.agent.member.turns.restart_lock import Turn
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 

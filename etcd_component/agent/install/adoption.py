@@ -11,7 +11,8 @@ from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.install import copies
-from etcd_component.agent.member import former_files, software, stack_takeover
+from etcd_component.agent.member.adopted import former_files, stack_takeover
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import process, systemd
 from etcd_component.shared.adoption import adoption

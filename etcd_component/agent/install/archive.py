@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.session import Credentials
-from etcd_component.agent.member.software import PROGRAMS, reported_version
+from etcd_component.agent.member.installation.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, host, process
 from etcd_component.shared.io import files

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.install import adoption, archive, package
-from etcd_component.agent.member import software
-from etcd_component.agent.member.config_file import compose
-from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.installation.config_file import compose
+from etcd_component.agent.member.process.start import restart_if_down
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking

@@ -10,16 +10,11 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, package, release_0_1, uninstall
-from etcd_component.agent.member import (
-    boot_drop_in,
-    data_directory,
-    drift,
-    failed_join,
-    former_files,
-    stack_takeover,
-    unit_names,
-    unit_pin,
-)
+from etcd_component.agent.member.adopted import former_files, stack_takeover
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import drift
+from etcd_component.agent.member.process import failed_join
+from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.report import services

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import boot_drop_in, data_directory, space, unit_names, unit_pin
-from etcd_component.agent.member.config_file import compose
-from etcd_component.agent.member.drift import note_as_put
-from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.member.data import data_directory, space
+from etcd_component.agent.member.installation.config_file import compose
+from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.process.start import restart_if_down
+from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin
 from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.install import archive
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import process
 from etcd_component.shared.io import files

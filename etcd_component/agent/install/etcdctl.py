@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.etcd import own_address
-from etcd_component.agent.member import unit_names
-from etcd_component.agent.member.software import is_wrapper, system_program
+from etcd_component.agent.member.installation.software import is_wrapper, system_program
+from etcd_component.agent.member.units import unit_names
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import complain, refuse, warn
 from etcd_component.shared.machine.paths import ETCDCTL, PROGRAM, Paths, clusters

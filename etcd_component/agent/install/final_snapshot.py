@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.member import next_start
+from etcd_component.agent.member.checks import next_start
 from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts

@@ -19,7 +19,7 @@ from etcd_component.agent.decide import conflicts, guard
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
 from etcd_component.agent.install import final_snapshot, hand_back
-from etcd_component.agent.member import stack_takeover
+from etcd_component.agent.member.adopted import stack_takeover
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import GuardOptions

@@ -9,9 +9,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.member import former_files, former_unit, readiness, software, space
-from etcd_component.agent.member.gate import await_others
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.adopted import former_files, former_unit
+from etcd_component.agent.member.data import space
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process import readiness
+from etcd_component.agent.member.turns.gate import await_others
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -12,7 +12,9 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.install import archive, copies
 from etcd_component.agent.install.apt import Apt
 from etcd_component.agent.install.dnf import Dnf
-from etcd_component.agent.member import former_files, software, unit_names
+from etcd_component.agent.member.adopted import former_files
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.system import process, service_account, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, say, warn

@@ -16,18 +16,11 @@ from etcd_component.agent.etcd import leadership
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back, package, timer_users
-from etcd_component.agent.member import (
-    boot_drop_in,
-    data_directory,
-    former_files,
-    own_files,
-    relay,
-    shutdown,
-    stack_takeover,
-    unit_names,
-    unit_pin,
-    user_namespaces,
-)
+from etcd_component.agent.member.adopted import former_files, stack_takeover
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import own_files
+from etcd_component.agent.member.process import relay, shutdown
+from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin, user_namespaces
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state

@@ -15,10 +15,8 @@ from etcd_component.agent.decide.node_state import EXISTING
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import bootstrap, learner, rejoin
-from etcd_component.agent.member import (
-    data_directory,
-    readiness,
-)
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AlreadyExists, ApiError

@@ -8,7 +8,9 @@ from etcd_component.agent.decide.admission import LEARNER, VOTER
 from etcd_component.agent.decide.joining import founders_to_come
 from etcd_component.agent.decide.node_state import NEW
 from etcd_component.agent.etcd import peers, wal
-from etcd_component.agent.member import config_file, data_directory, readiness, software
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io.output import doing, say
 from etcd_component.shared.members.peer import parse_peers

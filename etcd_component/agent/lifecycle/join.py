@@ -15,8 +15,10 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
-from etcd_component.agent.member import data_owner, failed_join, next_start, split_brain
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import next_start, split_brain
+from etcd_component.agent.member.data import data_owner
+from etcd_component.agent.member.process import failed_join
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

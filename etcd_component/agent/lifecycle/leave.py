@@ -10,9 +10,13 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import leadership, membership, observe
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown, split_brain
-from etcd_component.agent.member.readiness import describe_peers, remember_peers
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import split_brain
+from etcd_component.agent.member.data import data_owner
+from etcd_component.agent.member.installation import config_file
+from etcd_component.agent.member.process import shutdown
+from etcd_component.agent.member.process.readiness import describe_peers, remember_peers
+from etcd_component.agent.member.turns import leader_zone
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, systemd

@@ -15,8 +15,10 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import resume
-from etcd_component.agent.member import data_directory, next_start, readiness, relay, start
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import next_start
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.process import readiness, relay, start
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd

@@ -12,16 +12,10 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.fence import record, returning
-from etcd_component.agent.member import (
-    config_file,
-    data_directory,
-    divergence,
-    next_start,
-    readiness,
-    software,
-    space,
-    split_brain,
-)
+from etcd_component.agent.member.checks import divergence, next_start, split_brain
+from etcd_component.agent.member.data import data_directory, space
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
@@ -41,7 +35,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.agent.member.restart_lock import Turn
+    from etcd_component.agent.member.turns.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions

@@ -13,8 +13,8 @@ from etcd_component.agent.decide.peer_reports import FORMED, FORMING
 from etcd_component.agent.etcd import membership, observe
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import split_brain
-from etcd_component.agent.member.readiness import describe_peers
+from etcd_component.agent.member.checks import split_brain
+from etcd_component.agent.member.process.readiness import describe_peers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.members import at_peer_url, voter_urls
 from etcd_component.shared.io.output import Refusal, doing, refuse, say

@@ -6,13 +6,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import bootstrap, learner
-from etcd_component.agent.member import (
-    config_file,
-    data_directory,
-    readiness,
-    software,
-    split_brain,
-)
+from etcd_component.agent.member.checks import split_brain
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.members import voter_urls

@@ -12,10 +12,17 @@ from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
-from etcd_component.agent.member import drift, readiness, software, space, split_brain, start
-from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
-from etcd_component.agent.member.gate import await_reconnection, pass_gate
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import split_brain
+from etcd_component.agent.member.data import space
+from etcd_component.agent.member.installation import drift, software
+from etcd_component.agent.member.installation.config_file import (
+    compose,
+    is_composed,
+    require_peer_names,
+)
+from etcd_component.agent.member.process import readiness, start
+from etcd_component.agent.member.turns.gate import await_reconnection, pass_gate
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import installed
-from etcd_component.agent.member import next_start, private_start, readiness
-from etcd_component.agent.member.gate import await_others, await_reconnection
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.checks import next_start
+from etcd_component.agent.member.process import private_start, readiness
+from etcd_component.agent.member.turns.gate import await_others, await_reconnection
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, PermissionDenied, WrongPassword

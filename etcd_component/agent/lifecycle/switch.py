@@ -11,9 +11,11 @@ from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
-from etcd_component.agent.member import former_files, former_unit, readiness, software
-from etcd_component.agent.member.gate import await_others, await_reconnection, pass_gate
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.adopted import former_files, former_unit
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process import readiness
+from etcd_component.agent.member.turns.gate import await_others, await_reconnection, pass_gate
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import snapshot

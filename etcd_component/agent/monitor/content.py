@@ -8,7 +8,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.monitor import own_files
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import make_user

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.unit_names import NameUse
 from etcd_component.agent.install.apt import candidate, hold_units_back
-from etcd_component.agent.member import unit_names
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.system import packages, process, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import data_directory, unit_names
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
 from etcd_component.agent.runtime import claim_file

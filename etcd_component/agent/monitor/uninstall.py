@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import data_directory
-from etcd_component.agent.member.own_files import kept_files
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation.own_files import kept_files
 from etcd_component.agent.monitor import data_disk, own_files
 from etcd_component.agent.system import drop_ins, locking, mounts, process, service_account, systemd
 from etcd_component.shared.io import files

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.member.start import repair_is_requested
+from etcd_component.agent.member.process.start import repair_is_requested
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (

@@ -11,8 +11,9 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import next_start, shutdown
-from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.member.checks import next_start
+from etcd_component.agent.member.process import shutdown
+from etcd_component.agent.member.process.start import restart_if_down
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
 from etcd_component.shared.io import files

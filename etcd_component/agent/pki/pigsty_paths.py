@@ -13,8 +13,9 @@ from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import api
 from etcd_component.agent.etcd import session
-from etcd_component.agent.member import former_files, unit_names, unit_pin
-from etcd_component.agent.member.drift import note_as_put
+from etcd_component.agent.member.adopted import former_files
+from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.units import unit_names, unit_pin
 from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say

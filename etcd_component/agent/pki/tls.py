@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.member import failed_join, own_files, readiness
-from etcd_component.agent.member.drift import note_as_put
+from etcd_component.agent.member.installation import own_files
+from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.process import failed_join, readiness
 from etcd_component.agent.pki import (
     certificate_trial,
     expired_ca,

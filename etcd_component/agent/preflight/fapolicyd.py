@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths

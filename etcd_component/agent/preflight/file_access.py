@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import host, privileges, service_account
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.machine.finding import MachineFinding, Remark

@@ -10,7 +10,8 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
-from etcd_component.agent.member import boot_drop_in, relay, unit_pin, user_namespaces
+from etcd_component.agent.member.process import relay
+from etcd_component.agent.member.units import boot_drop_in, unit_pin, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import MachineFinding, Remark

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import host, packages, process
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.operations import table

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member.unit_names import PACKAGES_UNIT
+from etcd_component.agent.member.units.unit_names import PACKAGES_UNIT
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine.dependent_units import CONFLICTS, running_with
 from etcd_component.shared.machine.finding import MachineFinding, Remark

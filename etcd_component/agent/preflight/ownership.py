@@ -14,7 +14,8 @@ from etcd_component.agent.decide.claiming import (
     foreign_data,
     port_conflicts,
 )
-from etcd_component.agent.member import data_directory, data_owner, unit_names
+from etcd_component.agent.member.data import data_directory, data_owner
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, mounts, systemd

@@ -8,7 +8,7 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Command, Remedy
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.shared.values.parsing import captured

@@ -11,7 +11,7 @@ from etcd_component.agent.decide import claiming
 from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
-from etcd_component.agent.member import failed_join
+from etcd_component.agent.member.process import failed_join
 from etcd_component.agent.probes import data_disk
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.access import removed_by_update
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import split_brain
+from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.waits import attempts

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.member import split_brain
+from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime import hold_file, node_state

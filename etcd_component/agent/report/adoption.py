@@ -5,7 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import former_files, software, unit_pin
+from etcd_component.agent.member.adopted import former_files
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.units import unit_pin
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.system import service_account
 from etcd_component.shared.io import files

@@ -6,7 +6,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import config_file, data_directory, software, start
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import start
 from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files

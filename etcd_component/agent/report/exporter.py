@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import unit_names
+from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.preflight import firewall, network
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -18,17 +18,11 @@ from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import record
 from etcd_component.agent.fence import unit as fence
-from etcd_component.agent.member import (
-    boot_drop_in,
-    config_file,
-    data_directory,
-    divergence,
-    hidden_data,
-    next_start,
-    software,
-    split_brain,
-    start,
-)
+from etcd_component.agent.member.checks import divergence, next_start, split_brain
+from etcd_component.agent.member.data import data_directory, hidden_data
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import start
+from etcd_component.agent.member.units import boot_drop_in
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers, ufw
 from etcd_component.agent.probes import crash, data_disk, rejections, runner, survey

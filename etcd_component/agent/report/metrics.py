@@ -14,7 +14,8 @@ from etcd_component.agent.backup import report
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
-from etcd_component.agent.member import config_file, drift, software, start
+from etcd_component.agent.member.installation import config_file, drift, software
+from etcd_component.agent.member.process import start
 from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import clock, systemd

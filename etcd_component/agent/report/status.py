@@ -16,7 +16,9 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import divergence, hidden_data, next_start, readiness, split_brain
+from etcd_component.agent.member.checks import divergence, next_start, split_brain
+from etcd_component.agent.member.data import hidden_data
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.probes import crash, runner, survey
 from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.agent.report import adoption, describe

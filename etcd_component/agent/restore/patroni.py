@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.decide import current_scopes
 from etcd_component.agent.etcd.session import Credentials
-from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import alarms, current, kept, logins, root
 from etcd_component.agent.runtime import hold_file, restore_progress
 from etcd_component.shared.io import files

@@ -17,8 +17,9 @@ from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.fence.check import lineage_of
-from etcd_component.agent.member import readiness, software
-from etcd_component.agent.member.scratch_etcd import NotRestorable, chown_to_etcd
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process import readiness
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable, chown_to_etcd
 from etcd_component.agent.restore import (
     former_cluster,
     kept,

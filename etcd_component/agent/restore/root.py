@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member.scratch_etcd import (
+from etcd_component.agent.member.process.scratch_etcd import (
     LOOPBACK,
     NotRestorable,
     ScratchEtcd,

@@ -13,8 +13,10 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
-from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import config_file
+from etcd_component.agent.member.process import readiness, shutdown
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import alarms, patroni
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance

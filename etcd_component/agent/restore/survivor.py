@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import check, record
-from etcd_component.agent.member import readiness, shutdown
+from etcd_component.agent.member.process import readiness, shutdown
 from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd

@@ -10,8 +10,9 @@ import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.member import readiness, software
-from etcd_component.agent.member.gate import await_reconnection
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process import readiness
+from etcd_component.agent.member.turns.gate import await_reconnection
 from etcd_component.agent.system.waits import attempts
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api import minors

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import own_files, software
+from etcd_component.agent.member.installation import own_files, software
 from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.system import mounts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer

@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.survey import ask_voters, await_survey
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import downgrade

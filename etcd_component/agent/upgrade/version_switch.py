@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import readiness, software
-from etcd_component.agent.member.config_file import compose
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.installation.config_file import compose
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError

@@ -17,13 +17,10 @@ from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import (
-    dependent_units,
-    hand_backs,
-    installed_instances,
-    logins,
-    scopes,
-)
+from etcd_component.observe.clients import scopes
+from etcd_component.observe.connections import logins
+from etcd_component.observe.existing_etcd import hand_backs
+from etcd_component.observe.nodes import dependent_units, installed_instances
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import from_0_1
 from etcd_component.preview.dependent_units import warnings

@@ -15,8 +15,9 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.model.words import NEW_ADDRESS
-from etcd_component.observe import edit, logins, uploads
-from etcd_component.observe.adoption import inspected
+from etcd_component.observe import edit
+from etcd_component.observe.connections import logins, uploads
+from etcd_component.observe.existing_etcd.adoption import inspected
 from etcd_component.plan import checks
 from etcd_component.plan.build import plan_cluster, plan_stack
 from etcd_component.plan.machines import connections

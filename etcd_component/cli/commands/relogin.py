@@ -16,8 +16,8 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Node, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import logins
-from etcd_component.observe.changed_host_keys import trusted_keys
+from etcd_component.observe.connections import logins
+from etcd_component.observe.connections.changed_host_keys import trusted_keys
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, LoginError, trial
 from etcd_component.ssh.failures import Failure, of_other_machine

@@ -167,5 +167,5 @@ def _restore(
         return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)
-    # Whether it is there matters until the restore is done: see `observe.restore_file`.
+    # Whether it is there matters until the restore is done: see `observe.restore.restore_file`.
     return replace(restore, file=str(context.resolve(source)), keys=keys)

@@ -9,7 +9,8 @@ from dataclasses import replace
 import pulumi
 
 from etcd_component.inventory import Configuration
-from etcd_component.observe import machines, moves, refused_logins
+from etcd_component.observe.connections import refused_logins
+from etcd_component.observe.nodes import machines, moves
 from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk

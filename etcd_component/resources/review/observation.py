@@ -5,13 +5,16 @@ from dataclasses import replace
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
-from etcd_component.observe import last_sound_data, outdated_logins, patroni, running_etcd, uploads
-from etcd_component.observe.adoption import inspected
-from etcd_component.observe.restore_progress import with_progress
-from etcd_component.observe.restore_scopes import with_scopes
-from etcd_component.observe.restore_source import locate
-from etcd_component.observe.ssh_banner import silent_ports
-from etcd_component.observe.unreachable import with_absent_marked, with_kept_preferences
+from etcd_component.observe.clients import patroni
+from etcd_component.observe.connections import outdated_logins, uploads
+from etcd_component.observe.connections.ssh_banner import silent_ports
+from etcd_component.observe.existing_etcd import running_etcd
+from etcd_component.observe.existing_etcd.adoption import inspected
+from etcd_component.observe.nodes import last_sound_data
+from etcd_component.observe.nodes.unreachable import with_absent_marked, with_kept_preferences
+from etcd_component.observe.restore.restore_progress import with_progress
+from etcd_component.observe.restore.restore_scopes import with_scopes
+from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import dependent_units

@@ -12,8 +12,9 @@ import pulumi
 
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
-from etcd_component.observe import edit, known_members, scopes
-from etcd_component.observe.client_servers import PreviewLook
+from etcd_component.observe import edit
+from etcd_component.observe.clients import known_members, scopes
+from etcd_component.observe.clients.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import CheckStage, checked

@@ -8,7 +8,7 @@ import pulumi
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, summary_mark
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe.client_servers import Seen
+from etcd_component.observe.clients.client_servers import Seen
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.checks import CheckStage

@@ -12,7 +12,7 @@ from etcd_component.cli import atomic_write
 from etcd_component.cli.commands import monitoring
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
-from tests.unit.bundles import client_bundle, monitored, write_client_bundle
+from tests.unit.helpers.clients.bundles import client_bundle, monitored, write_client_bundle
 
 WRITERS: dict[str, Callable[[Path], object]] = {
     "client": lambda directory: write_client_bundle("prod", "pg-main", directory),

@@ -13,7 +13,7 @@ import pytest
 
 from etcd_component.model import Permission, Role
 from etcd_component.remote_agent import command_line
-from tests.unit.recording import Recording, cluster, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, recorded
 
 SHELLS = ("sh", "bash", "dash", "zsh", "fish", "tcsh")
 """Common login shells. Each is tested if it is installed, and `sh` always is."""

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Node
-from etcd_component.observe import machines
+from etcd_component.observe.nodes import machines
 from etcd_component.plan.observations import HostingMachine
 from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, key_format, probe, trial
 from etcd_component.ssh.login_settings import History

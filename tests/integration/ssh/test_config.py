@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, offer, tools
-from tests.unit.loading import load_clusters
+from tests.unit.helpers.model.loading import load_clusters
 
 MakeKey = Callable[..., Path]
 Configured = Callable[..., LoginSettings]

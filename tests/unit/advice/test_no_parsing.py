@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.unit.source_code import called, sources
+from tests.unit.helpers.source_code import called, sources
 
 NO_MESSAGES = {
     "agent/adopt/api.py:_access": "etcd's error",
@@ -15,7 +15,7 @@ NO_MESSAGES = {
     "agent/defrag/at_start.py:without_threshold": "a marker in a file",
     "agent/defrag/job.py:_compact": "etcd's error",
     "agent/install/etcdctl.py:install": "the content of a file",
-    "agent/member/boot_drop_in.py:is_intact": "the content of a file",
+    "agent/member/units/boot_drop_in.py:is_intact": "the content of a file",
     "agent/probes/ending.py:read": "systemd's log",
     "agent/probes/rejections.py:_rejection": "etcd's log",
     "agent/runtime/node_state.py:_before_version_change": "a marker in a file",

@@ -5,9 +5,9 @@ import pytest
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit import recording
 from tests.unit.cli import stacks
-from tests.unit.exported import export
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.state.exported import export
 
 NODES = [{"seq": 1, "address": "10.10.10.10"}]
 OPTION = " \\\n  --terms arguments"

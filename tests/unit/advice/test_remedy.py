@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Remedy, by_ha
 from etcd_component.advice.text import Text, capitalised, in_argument_terms
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.results import Finding
-from tests.unit.source_code import called, faults, sources
+from tests.unit.helpers.source_code import called, faults, sources
 
 REPAIR = Remedy("set {repair}", repair=Edit("etcd_repair", 2, "etcd-1"), up=UP)
 CHOOSE = by_hand(Action.DECIDE, Text("choose its {host}"))

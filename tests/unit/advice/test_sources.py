@@ -10,7 +10,7 @@ from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from tests.unit.advice.flow import Flow
-from tests.unit.source_code import PACKAGE, called, faults, sources
+from tests.unit.helpers.source_code import PACKAGE, called, faults, sources
 
 DECLARED = {*PARAMETERS, *KEYS}
 ONLY_INVENTORIES = (

@@ -5,17 +5,17 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.lifecycle import switch
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.adoption.adoption_record import SWITCHED, SWITCHING, NodeAdoption
 from etcd_component.shared.machine import paths
-from tests.unit import running
 from tests.unit.agent.fake_cluster import VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 from tests.unit.agent.wal_files import metadata
+from tests.unit.helpers.etcd import running
 
 FORMER, HAND_BACK = "former.service", "hand-back --name etcd-1 --yes"
 

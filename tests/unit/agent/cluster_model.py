@@ -15,7 +15,7 @@ from etcd_component.shared.members.leaving import leave, remove_lost
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed
 from tests.unit.agent.fake_etcd import member
-from tests.unit.observed import with_health
+from tests.unit.helpers.etcd.observed import with_health
 
 
 @dataclass(frozen=True)

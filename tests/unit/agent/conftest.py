@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.etcd import client
-from etcd_component.agent.member import data_check, installation_check, next_start
+from etcd_component.agent.member.checks import data_check, installation_check, next_start
 from etcd_component.agent.probes import network
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine import scratch

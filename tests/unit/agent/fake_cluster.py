@@ -21,8 +21,9 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import config_file, private_start, software, start
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.process import private_start, start
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.frame import Run

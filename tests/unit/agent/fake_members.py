@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import instance

@@ -1,7 +1,7 @@
 """apt and dnf of the fake machine remember what is installed and held."""
 
 from etcd_component.agent.install import dnf
-from etcd_component.agent.member import former_files
+from etcd_component.agent.member.adopted import former_files
 from etcd_component.agent.system import process
 
 DEBIANS = ["etcd-server", "etcd-client"]

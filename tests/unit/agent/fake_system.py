@@ -21,7 +21,7 @@ import pytest
 
 from etcd_component import agent, shared
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight import file_access, leftovers
 from etcd_component.agent.runtime import frame

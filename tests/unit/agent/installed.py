@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.member import start
+from etcd_component.agent.member.process import start
 from etcd_component.agent.pki import tls
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.options import NodeOptions, TlsOptions

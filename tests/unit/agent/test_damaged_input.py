@@ -25,7 +25,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.shared.restore import database_file, protobuf
 from tests.unit.agent.wal_files import STATE, entry, metadata
-from tests.unit.databases import PAGE, database, leaf
+from tests.unit.helpers.etcd.databases import PAGE, database, leaf
 
 EXTREMES = (b"\0", b"\xff", b"\x80", b"\x7f", b"\0" * 8, b"\xff" * 8, b"\xff" * 40, b"\x01")
 SYNTAX = tuple(text.encode() for text in (*"[]{}:,#\"'\\\n\t -&*|é", "- ", ": ", "--- a\n", "null"))

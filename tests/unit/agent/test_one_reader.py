@@ -5,7 +5,7 @@ import ast
 import pytest
 
 from etcd_component.shared.machine import paths
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
 
 AGENT = PACKAGE / "agent"
 NO_MARKERS = {

@@ -20,8 +20,9 @@ EXEMPT = {
         monitor. report.exporter. backup.trial. system.timers. install.apt. install.dnf.
     """,
     "the member is down, or takes no part in the quorum": """
-        member.start. member.readiness.start member.readiness.break_off member.failed_join.
-        member.divergence.look_before_rejoin lifecycle.rejoin.set_data_aside lifecycle.add_member.
+        member.process.start. member.process.readiness.start member.process.readiness.break_off
+        member.process.failed_join. member.checks.divergence.look_before_rejoin
+        lifecycle.rejoin.set_data_aside lifecycle.add_member.
         lifecycle.remove_member.run lifecycle.leave._stop install.claim_machine._clear_former
         pki.tls.run
     """,
@@ -103,8 +104,8 @@ def test_each_exemption_is_needed():
 @pytest.mark.parametrize(
     ("function", "steps"),
     [
-        ("member.gate.pass_gate", "turn.take turn.look"),
-        ("member.gate.await_others", "turn.take turn.look"),
+        ("member.turns.gate.pass_gate", "turn.take turn.look"),
+        ("member.turns.gate.await_others", "turn.take turn.look"),
         (
             "lifecycle.rollout._restart_safely",
             "_prepare confirm leave_behind confirm restart_member",
@@ -119,7 +120,7 @@ def test_each_exemption_is_needed():
         ("defrag.waiting._take_turn", "turn.take _prepare turn.release"),
         ("defrag.waiting._prepare", "_pass_gate _hand_over _look"),
         ("defrag.job.defragment", "await_turn confirm _run"),
-        ("member.leader_zone._try_to_move", "take_turn hand_over"),
+        ("member.turns.leader_zone._try_to_move", "take_turn hand_over"),
     ],
 )
 def test_the_turn_is_taken_before_the_look_and_confirmed_before_the_stop(function, steps):

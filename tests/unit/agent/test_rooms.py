@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from tests.unit.agent.fake_machine import IMPORT_AGENT
-from tests.unit.source_code import PACKAGE, imports
+from tests.unit.helpers.source_code import PACKAGE, imports
 
 AGENT, PREFIX = PACKAGE / "agent", "etcd_component.agent."
 LAYERS = (

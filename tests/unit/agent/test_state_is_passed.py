@@ -3,7 +3,7 @@
 import ast
 
 from etcd_component.agent.commands import COMMANDS
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
 
 AGENT = PACKAGE / "agent"
 READ = "node_state.read"
@@ -38,15 +38,15 @@ READS_AFTER = {
     "lifecycle.rollout:Rollout._restart_safely": "the gate",
     "lifecycle.rollout:Rollout.do": "a restart",
     "lifecycle.switch:_switch": "a restart",
-    "member.config_file:compose": "the write of a marker that goes into the file",
-    "member.data_directory:prepare": "the write of the membership",
-    "member.former_unit:install_ours": "the gate",
-    "member.former_unit:put_back": "the gate, or a failed start",
-    "member.readiness:seal": "the wait until etcd is ready",
-    "member.readiness:start_member": "a start",
-    "member.relay:_destination": "the wait for a connection",
-    "member.split_brain:_accounts": "the gate, and the pause before a second look",
-    "member.start:_withdraw_bootstrap": "the configuration, which a running join writes last",
+    "member.installation.config_file:compose": "the write of a marker that goes into the file",
+    "member.data.data_directory:prepare": "the write of the membership",
+    "member.adopted.former_unit:install_ours": "the gate",
+    "member.adopted.former_unit:put_back": "the gate, or a failed start",
+    "member.process.readiness:seal": "the wait until etcd is ready",
+    "member.process.readiness:start_member": "a start",
+    "member.process.relay:_destination": "the wait for a connection",
+    "member.checks.split_brain:_accounts": "the gate, and the pause before a second look",
+    "member.process.start:_withdraw_bootstrap": "the configuration, which a join writes last",
     "restore.survivor:_start": "each pause",
     "restore.survivor:copy": "a start",
 }

@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.shared.protocol.space import encode_member
 from etcd_component.status.collect import nodes
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 
 class Nodes:

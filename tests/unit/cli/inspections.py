@@ -6,7 +6,7 @@ from etcd_component.cli.commands import inspect
 from etcd_component.model import Node
 from etcd_component.model.login import Login
 from etcd_component.status.discovery.inspection import Inspection
-from tests.unit.running import loaded
+from tests.unit.helpers.etcd.running import loaded
 
 SEQS = (1, 2, 3)
 

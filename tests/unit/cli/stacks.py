@@ -7,7 +7,7 @@ from etcd_component.cli.main import main
 from etcd_component.model.resource_types import CLUSTER, PRIVATE_KEY
 from etcd_component.state import backend
 from etcd_component.state.values import as_secret
-from tests.unit.exported import _revealed, export
+from tests.unit.helpers.state.exported import _revealed, export
 
 FOREIGN = {
     "urn": "urn:pulumi:test::etcd::command:remote:Command::etcd-1-config",

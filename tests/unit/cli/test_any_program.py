@@ -11,7 +11,8 @@ from etcd_component.cli.commands import destroy, outputs, up
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
-from etcd_component.observe import dependent_units, logins, uploads
+from etcd_component.observe.connections import logins, uploads
+from etcd_component.observe.nodes import dependent_units
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
@@ -25,11 +26,11 @@ from etcd_component.state.values import as_secret, revealed
 from tests.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
-from tests.unit.demotions import scope
-from tests.unit.exported import stack_of
-from tests.unit.moving import keys
-from tests.unit.recording import cluster, recorded
-from tests.unit.stored_by_0_2 import STATE
+from tests.unit.helpers.clients.moving import keys
+from tests.unit.helpers.plan.demotions import scope
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import stack_of
+from tests.unit.helpers.state.stored_by_0_2 import STATE
 
 CLIENTS = (
     Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/"), cert_generation=2),

@@ -12,8 +12,8 @@ from etcd_component.model import summary_mark
 from etcd_component.plan.patroni import demotions
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
-from tests.unit.checking import in_run
-from tests.unit.demotions import client, planned, scope, used
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.demotions import client, planned, scope, used
 
 NEW_ROOT = used(root_password=None, root_password_generation=2)
 

@@ -13,7 +13,7 @@ import pytest
 
 from dev import checksums
 from etcd_component.etcd_api import minors
-from tests.unit.unsupported import NEXT_RELEASE
+from tests.unit.helpers.model.unsupported import NEXT_RELEASE
 
 SUMS = {"amd64": "a" * 64, "arm64": "b" * 64}
 OTHER = {"ppc64le": "c" * 64}

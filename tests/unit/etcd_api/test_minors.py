@@ -10,8 +10,8 @@ from etcd_component import render
 from etcd_component.etcd_api import minors, versions
 from etcd_component.inventory.building import options
 from etcd_component.model import releases
-from tests.unit.recording import cluster
-from tests.unit.unsupported import NEXT_RELEASE
+from tests.unit.helpers.model.unsupported import NEXT_RELEASE
+from tests.unit.helpers.program.recording import cluster
 
 ROOT = Path(__file__).parents[3]
 SOURCES = sorted(ROOT.glob("etcd_component/**/*.py"))

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component import inventory
-from tests.unit.exported import stack_of
+from tests.unit.helpers.state.exported import stack_of
 
 APP = {"etcd_roles": {"app": [{"permission": "readwrite", "prefix": "/app/"}]}}
 S3 = {"kind": "s3", "url": "https://s3.example.com", "bucket": "b"}

@@ -31,9 +31,9 @@ from etcd_component.plan.access import root_password
 from etcd_component.resources.components.args_mapping import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.conftest import PRIVATE_KEY
-from tests.unit.exported import export, stack_of
-from tests.unit.plans import plan_of
-from tests.unit.recording import record
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import record
+from tests.unit.helpers.state.exported import export, stack_of
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA=="
 OTHER_KEY = PRIVATE_KEY.replace("bm90", "b3Ro")

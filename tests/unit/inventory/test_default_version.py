@@ -11,9 +11,9 @@ from etcd_component.cli.stack import Stack
 from etcd_component.model import releases
 from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
-from tests.unit import recording
 from tests.unit.conftest import PRIVATE_KEY
-from tests.unit.exported import export, stack_of, state_after
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.state.exported import export, stack_of, state_after
 
 NEWER = releases.with_sums(releases.published(), f"{'c' * 64}  etcd-v3.6.90-linux-amd64.tar.gz")
 

@@ -17,10 +17,10 @@ from etcd_component.inventory.stack_config import SETTINGS, with_configuration
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.testing import EtcdMocks
-from tests.unit.adopted_states import FORMER, KEYLESS, adopted
-from tests.unit.exported import export, state_after
+from tests.unit.helpers.program.recording import record, recorded
+from tests.unit.helpers.state.adopted_states import FORMER, KEYLESS, adopted
+from tests.unit.helpers.state.exported import export, state_after
 from tests.unit.inventory.samples import ADDRESS, ALL_OFF, load, tree
-from tests.unit.recording import record, recorded
 
 ALL_ON = {"etcd_backup": {}, "etcd_defrag": {}, "ansible_user": "dba"}
 EXAMPLES = {

@@ -16,7 +16,7 @@ from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidValue
 from tests.unit.conftest import Read
-from tests.unit.unsupported import NEXT_RELEASE
+from tests.unit.helpers.model.unsupported import NEXT_RELEASE
 
 Sides = tuple[Iterable[Any], Iterable[Any]]
 """Values that are accepted, and values beside them that are refused."""

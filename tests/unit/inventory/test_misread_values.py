@@ -11,8 +11,8 @@ from etcd_component import inventory
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import stack_of, state_after
-from tests.unit.recording import recorded
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import stack_of, state_after
 
 pytestmark = pytest.mark.usefixtures("context")
 ONE = "etcd: {hosts: {10.10.10.10: {etcd_seq: 1}}, vars: {%s}}\n"

@@ -14,7 +14,7 @@ from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS, BuildContext
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
-from tests.unit.loading import load_clusters
+from tests.unit.helpers.model.loading import load_clusters
 
 ODD: list[Any] = [
     *(None, True, False, 0, -1, 1, 10**20, 1.5, 2000.0, math.inf, math.nan, Foreign("!vault")),

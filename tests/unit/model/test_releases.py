@@ -6,7 +6,7 @@ from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
-from tests.unit.unsupported import NEXT_RELEASE
+from tests.unit.helpers.model.unsupported import NEXT_RELEASE
 
 
 @pytest.mark.parametrize("text", ["3.6.14", "v3.6.14"])

@@ -25,8 +25,8 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster, Monito
 from etcd_component.shared.backups.backup import GRACE
 from etcd_component.shared.members.gate import LAG
 from etcd_component.status.findings.members import EXPIRY_DAYS
-from tests.unit.bundles import ADDRESSES, TARGETS, monitored
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.clients.bundles import ADDRESSES, TARGETS, monitored
+from tests.unit.helpers.program.recording import cluster, recorded
 
 DIRECTORY = "/etc/prometheus/etcd"
 

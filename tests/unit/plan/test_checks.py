@@ -12,9 +12,9 @@ from etcd_component.inventory import Configuration
 from etcd_component.plan.checks import CHECKS, PREFLIGHT, CheckStage, checked
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import Problem
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster
-from tests.unit.source_code import called, sources
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.source_code import called, sources
 
 PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{checked.__module__}.CHECKS"
 NOT_LISTED = {

@@ -12,13 +12,13 @@ from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import parse
-from tests.unit.checking import refused
-from tests.unit.exported import export, record_of, stack_of
-from tests.unit.half_done import begun, exported, interrupted, interrupted_exports
-from tests.unit.models import setting
-from tests.unit.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import NOW, recorded
+from tests.unit.helpers.model.models import setting
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import NOW, recorded
+from tests.unit.helpers.state.exported import export, record_of, stack_of
+from tests.unit.helpers.state.half_done import begun, exported, interrupted, interrupted_exports
+from tests.unit.helpers.state.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
 
 REFUSED = {
     Operation.CREATE: {Operation.UPGRADE, Operation.DOWNGRADE},

@@ -14,10 +14,10 @@ from etcd_component.plan.members.learners import no_room_to_join
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.checking import refused
-from tests.unit.exported import export, record_of, state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import export, record_of, state_after
 
 
 def after(version: str, size: int = 3) -> LastUpdate:

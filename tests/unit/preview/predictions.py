@@ -11,9 +11,9 @@ from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.results import Observation
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 from tests.unit.status.observations import exported, healthy
 
 RESTARTED = cluster(3, log_level="warn")

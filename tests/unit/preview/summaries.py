@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from etcd_component.model import Cluster, Monitor
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.plans import monitor_plan_of, stack_plan_of
+from tests.unit.helpers.plan.plans import monitor_plan_of, stack_plan_of
 
 NOW = datetime(2026, 11, 27, tzinfo=UTC)
 NO_CHANGES = "No changes to members, settings, certificates, users or roles."

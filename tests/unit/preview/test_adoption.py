@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeArgs
 from etcd_component.cli.commands import destroy
-from etcd_component.observe import adoption as inspecting
+from etcd_component.observe.existing_etcd import adoption as inspecting
 from etcd_component.plan.adoption.adopted_cluster import from_inspection
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.adoption.found import Access, Installed
@@ -22,7 +22,8 @@ from etcd_component.status.output import formats
 from etcd_component.status.output.update_summary import done
 from etcd_component.status.results import Observation
 from etcd_component.testing import EtcdMocks
-from tests.unit.adoption_site import (
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.adoption_site import (
     AFTER_FIRST_MEMBER,
     ID,
     LAST_STEPS,
@@ -33,10 +34,9 @@ from tests.unit.adoption_site import (
     running,
     site,
 )
-from tests.unit.exported import export, record_of
-from tests.unit.plans import plan_of
-from tests.unit.recording import awaited, record
-from tests.unit.saved_plans import assert_keeps_its_plan
+from tests.unit.helpers.program.recording import awaited, record
+from tests.unit.helpers.program.saved_plans import assert_keeps_its_plan
+from tests.unit.helpers.state.exported import export, record_of
 
 __all__ = ["site"]
 

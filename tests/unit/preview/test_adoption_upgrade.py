@@ -7,7 +7,7 @@ from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import describe
 from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
-from tests.unit.adoption_site import AFTER_FIRST_MEMBER, address, running, site
+from tests.unit.helpers.program.adoption_site import AFTER_FIRST_MEMBER, address, running, site
 
 __all__ = ["site"]
 NEWEST = releases.newest("3.5")

@@ -20,12 +20,12 @@ from etcd_component.model import (
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, state_after
-from tests.unit.models import with_all, with_instance
-from tests.unit.plans import stack_plan_of
+from tests.unit.helpers.model.models import with_all, with_instance
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.exported import export, state_after
+from tests.unit.helpers.state.states import after
 from tests.unit.preview.summaries import NO_CHANGES, NOW, summary
-from tests.unit.recording import cluster, node, recorded
-from tests.unit.states import after
 
 # --- no changes
 

@@ -13,12 +13,12 @@ from etcd_component.model.rbac import NO_KEYS
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export, with_client_certificates
-from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
-from tests.unit.models import with_all, with_instance
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, node, recorded
-from tests.unit.saved_plans import with_real_requests
+from tests.unit.helpers.model.models import with_all, with_instance
+from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.program.saved_plans import with_real_requests
+from tests.unit.helpers.state.exported import export, with_client_certificates
 
 PG = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/"))
 VIP = Client("vip", "vip-manager", Permission("read", "key", "/pg/main/leader"))

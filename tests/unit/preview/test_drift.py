@@ -28,10 +28,10 @@ from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.findings.files import UNIT
 from etcd_component.status.findings.members import NOT_HEALTHY
 from etcd_component.status.results import Finding, Observation
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of, plan_with
+from tests.unit.helpers.plan.plans import plan_of, plan_with
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 from tests.unit.preview.predictions import observation, state
-from tests.unit.recording import cluster, recorded
 from tests.unit.status.observations import (
     DOWN,
     facts,

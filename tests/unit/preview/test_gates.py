@@ -10,10 +10,10 @@ from etcd_component.model import Restore
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
-from tests.unit.models import with_instance
-from tests.unit.plans import plan_of, plan_with
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.plans import plan_of, plan_with
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
-from tests.unit.recording import cluster
 from tests.unit.status.observations import with_facts, with_members, with_members_down, with_status
 
 __all__ = ["observation", "predict", "previous", "state"]

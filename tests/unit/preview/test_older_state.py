@@ -9,8 +9,8 @@ import pytest
 from etcd_component import render
 from etcd_component.advice.remedy import Edit, steps
 from etcd_component.model import Backup, InvalidInventory, Restore
-from etcd_component.observe.restore_progress import with_progress
-from etcd_component.observe.restore_source import locate
+from etcd_component.observe.restore.restore_progress import with_progress
+from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
@@ -20,12 +20,12 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, nodes
-from tests.unit import half_done
-from tests.unit.checking import having_seen
-from tests.unit.exported import state_after
-from tests.unit.models import with_instance
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import OWNER, cluster, recorded
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import OWNER, cluster, recorded
+from tests.unit.helpers.state import half_done
+from tests.unit.helpers.state.exported import state_after
 from tests.unit.status.observations import (
     exported,
     healthy,

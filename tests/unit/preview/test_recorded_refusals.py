@@ -10,7 +10,7 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.resources.engine import run
 from etcd_component.state import last_update
-from tests.unit.recording import run_after
+from tests.unit.helpers.program.recording import run_after
 
 RECORDED = Path(__file__).parents[2] / "released" / "0.2"
 SECOND, THIRD, NEW = "10.10.10.11", "10.10.10.12", "10.10.10.13"

@@ -16,11 +16,11 @@ from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
-from tests.unit.exported import export, stack_of, state_after
-from tests.unit.models import THREE, cluster_at, etcd
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import recorded
-from tests.unit.states import after_update_to
+from tests.unit.helpers.model.models import THREE, cluster_at, etcd
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import export, stack_of, state_after
+from tests.unit.helpers.state.states import after_update_to
 
 FIVE = THREE | {4: 13, 5: 14}
 

@@ -8,10 +8,10 @@ from etcd_component.preview.changes import monitor
 from etcd_component.preview.removals import leaving
 from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
-from tests.unit.checking import in_run
-from tests.unit.exported import export
-from tests.unit.plans import monitor_plan_of, plan_of, stack_plan_of
-from tests.unit.recording import cluster, node, recorded
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import monitor_plan_of, plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.exported import export
 
 
 @pytest.fixture(scope="module")

@@ -8,11 +8,11 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan.settings.zones import weak_layout
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.checking import in_run
-from tests.unit.exported import state_after
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import recorded
-from tests.unit.zoned import zoned
+from tests.unit.helpers.model.zoned import zoned
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import state_after
 
 
 def warnings(model, before=None, others=()):

@@ -8,7 +8,7 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.remote_agent import command_line
 from etcd_component.state import last_update
-from tests.unit.recording import Recording, cluster, record, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, record, recorded
 
 
 def test_unprintable_characters_are_refused() -> None:

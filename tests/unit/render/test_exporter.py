@@ -16,9 +16,9 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render import exporter
 from tests.unit.conftest import Read
 from tests.unit.golden import check
-from tests.unit.loading import load_clusters
-from tests.unit.models import instance_at
-from tests.unit.recording import Recording, cluster, recorded
+from tests.unit.helpers.model.loading import load_clusters
+from tests.unit.helpers.model.models import instance_at
+from tests.unit.helpers.program.recording import Recording, cluster, recorded
 
 NAMES = [f"etcd_exporter{end}" for end in (".service", ".timer", ".socket", "@.service")]
 

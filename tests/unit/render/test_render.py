@@ -8,8 +8,8 @@ import yaml
 from etcd_component import render
 from etcd_component.etcd_api import minors
 from tests.unit.golden import check
-from tests.unit.models import instance_at
-from tests.unit.recording import cluster
+from tests.unit.helpers.model.models import instance_at
+from tests.unit.helpers.program.recording import cluster
 
 
 @pytest.mark.parametrize("version", [each.tested_release for each in minors.SUPPORTED.values()])

@@ -11,7 +11,7 @@ from etcd_component.monitoring import units
 from etcd_component.render.client_files import ClientBundle, config_files
 from etcd_component.render.configuration import etcd_config
 from etcd_component.shared.protocol.sections import join_sections, sections
-from tests.unit.recording import cluster, node
+from tests.unit.helpers.program.recording import cluster, node
 
 ODD = ["no", "010", "1e3", "2024-01-02", "null", "a: b #c", "'\"\\", "$(id) `id` ${A}", "é !*&%i"]
 

@@ -4,7 +4,7 @@ import pulumi
 import pytest
 
 from etcd_component.state.last_update import LastUpdate
-from tests.unit import recording
+from tests.unit.helpers.program import recording
 
 ADDRESS = "10.10.10.10"
 

@@ -5,12 +5,12 @@ import time
 import pulumi
 import pytest
 
-from etcd_component.observe import logins
+from etcd_component.observe.connections import logins
 from etcd_component.resources.messages import lost_connections
 from etcd_component.ssh import client, plugin_errors
 from etcd_component.status.collect import nodes
-from tests.unit.local_shell import NODE, with_start_file
-from tests.unit.recording import cluster, record
+from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
+from tests.unit.helpers.program.recording import cluster, record
 
 
 def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):

@@ -13,8 +13,8 @@ from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.resources.engine import run
 from etcd_component.state import backend, formats
-from tests.unit.exported import export
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import export
 
 RELEASED = Path(__file__).parents[2] / "released"
 

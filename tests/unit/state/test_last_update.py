@@ -5,8 +5,8 @@ import dataclasses
 from etcd_component.model import Cluster
 from etcd_component.state import last_update
 from etcd_component.state.decoding.stack import from_export
-from tests.unit.exported import export, stack_of, state_after
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import export, stack_of, state_after
 
 
 def record_after(recording, **how):

@@ -12,7 +12,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import backend, reading
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.values import as_secret
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
 
 STATE = json.loads((Path(__file__).parents[2] / "released/0.2/state.json").read_text())
 

@@ -11,8 +11,8 @@ from etcd_component.model import resource_types
 from etcd_component.state import former_inputs, last_update, results
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.values import as_secret, is_secret, replace_secrets
-from tests.unit.exported import ENCRYPTED, export
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import ENCRYPTED, export
 
 RELEASED = Path(__file__).parents[2] / "released/0.4/state.json"
 PASSWORD = "the-password-of-root"

@@ -13,8 +13,8 @@ from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.shared.io import output
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import formats, last_update, results
-from tests.unit.exported import export, record_of, state_after
-from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.helpers.program.recording import cluster, node, record, recorded
+from tests.unit.helpers.state.exported import export, record_of, state_after
 
 LAST = "a sentence [etcd-node join done]"
 RELEASED = Path(__file__).parents[2] / "released" / "0.2" / "state.json"

@@ -5,7 +5,7 @@ import pytest
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.results import Observation
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported, healthy
 
 

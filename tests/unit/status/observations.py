@@ -23,8 +23,8 @@ from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
-from tests.unit.observed import answering
-from tests.unit.recording import SECRET, Registered, cluster, recorded
+from tests.unit.helpers.etcd.observed import answering
+from tests.unit.helpers.program.recording import SECRET, Registered, cluster, recorded
 
 BASTION = model.Login("gate", 2222, "ops", False, "GATE KEY", None, False, "ssh-ed25519 GATE")
 NOW = 1_800_000_000.0

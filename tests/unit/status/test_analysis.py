@@ -16,7 +16,7 @@ from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.results import ExitStatus, Observation
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import (
     DAY,
     NOW,

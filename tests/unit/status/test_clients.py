@@ -24,8 +24,8 @@ from etcd_component.status.clients import with_clients
 from etcd_component.status.collect import servers
 from etcd_component.status.output import formats
 from etcd_component.status.postgres import with_postgres
-from tests.unit.recording import node
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.program.recording import node
+from tests.unit.helpers.source_code import PACKAGE
 from tests.unit.status.observations import off, plain_certificates, with_facts
 
 __all__ = ["plain_certificates"]

@@ -15,7 +15,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.output import formats
 from etcd_component.status.postgres import with_postgres
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
 from tests.unit.status.observations import (
     NO_LEADER,
     off,

@@ -9,7 +9,7 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.clients import DIVERT, LOOK, RECONNECT, Handshakes, Renewals
 from etcd_component.status.trust_change.outcomes import RejectedError, SilentError, UnprovenError
 from etcd_component.status.trust_change.watch import TrustChangeWatch
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 SERVERS = (Server("a", hosts=("primary",)), Server("b", hosts=("replica",)))

@@ -22,7 +22,7 @@ from tests.unit.agent.adopting import HAND_BACK
 from tests.unit.agent.claims import HERE, OTHER, subject
 from tests.unit.agent.defrag.full_member import OWN
 from tests.unit.agent.installed import settings_with
-from tests.unit.running import found
+from tests.unit.helpers.etcd.running import found
 from tests.unit.shared.members.views import voter, with_voters_away
 from tests.unit.table.cells import Scenes
 

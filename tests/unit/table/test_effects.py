@@ -32,18 +32,19 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import nodes
 from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.triage.situation import admitted
-from tests.unit import cert_logins, destroying, operations
-from tests.unit.checking import refused
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
-from tests.unit.destroying import created, only_nodes_left
-from tests.unit.exported import state_after
-from tests.unit.external_cas import EXPIRED
-from tests.unit.models import host, setting, shrink
-from tests.unit.plans import plan_of, stack_plan_of
+from tests.unit.helpers.model.models import host, setting, shrink
+from tests.unit.helpers.pki import cert_logins
+from tests.unit.helpers.pki.external_cas import EXPIRED
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state import destroying, operations
+from tests.unit.helpers.state.destroying import created, only_nodes_left
+from tests.unit.helpers.state.exported import state_after
+from tests.unit.helpers.state.stored_by_0_1 import MONITOR, model, previous
 from tests.unit.preview.predictions import observation, state
-from tests.unit.recording import cluster, recorded
-from tests.unit.stored_by_0_1 import MONITOR, model, previous
 from tests.unit.table.cells import NOT_ADVISED, REFUSED, Scenes
 from tests.unit.table.node_scenes import ON_NODES
 

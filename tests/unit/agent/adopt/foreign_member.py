@@ -12,7 +12,7 @@ from etcd_component.agent.adopt import api
 from etcd_component.agent.system import host, process
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import etcd_error
-from tests.unit.running import CA, OTHER_CA
+from tests.unit.helpers.etcd.running import CA, OTHER_CA
 
 URLS = {
     "listen-client-urls": "https://10.0.0.1:2379",

@@ -12,7 +12,7 @@ from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, 
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import ACCEPTED, REFUSED, Access, InspectionRequest
 from tests.unit.agent.adopt.foreign_member import etcd
-from tests.unit.running import found
+from tests.unit.helpers.etcd.running import found
 
 __all__ = ["etcd"]
 

@@ -22,7 +22,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.status.discovery import inspection
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
-from tests.unit.running import ACCESS, CA, OTHER_CA, found
+from tests.unit.helpers.etcd.running import ACCESS, CA, OTHER_CA, found
 
 __all__ = ["machine", "proc"]
 

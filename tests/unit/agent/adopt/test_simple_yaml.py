@@ -8,7 +8,7 @@ import yaml
 from etcd_component.agent.adopt import simple_yaml
 from etcd_component.render.configuration import etcd_config
 from etcd_component.shared.adoption import settings
-from tests.unit.running import declared
+from tests.unit.helpers.etcd.running import declared
 
 CLUSTER = declared(etcd_auth_token="jwt")
 SAMPLE = """\

@@ -15,8 +15,8 @@ from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import SnapshotContents
-from etcd_component.agent.member import software
-from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import BackupOptions
 from etcd_component.agent.system import host

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member.data import data_directory
 from etcd_component.shared.io import files
 
 NAME = "etcd-20261221T074109Z-r2-5c8a01fe"

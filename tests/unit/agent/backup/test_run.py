@@ -33,7 +33,7 @@ from etcd_component.shared.protocol.backup_settings import BackupSettings
 from tests.unit.agent.backup.fake_member import DAY, HOUR, NOW, Member, member
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.memory_store import MemoryStore
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Callable

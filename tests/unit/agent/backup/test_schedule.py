@@ -27,7 +27,7 @@ from etcd_component.shared.machine import monitor_paths as monitor
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_machine import Machine, machine
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 
 if TYPE_CHECKING:
     from pathlib import Path

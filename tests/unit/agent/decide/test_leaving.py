@@ -23,7 +23,7 @@ from etcd_component.shared.operations.verdict import Proceed, Refuse
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.leaving import THREE, Others, leave_without
-from tests.unit.observed import with_health
+from tests.unit.helpers.etcd.observed import with_health
 
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member

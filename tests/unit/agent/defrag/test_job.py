@@ -14,7 +14,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, ConnectionRefused
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import instance, member
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
 OWN, OTHER = (each.client_url for each in MEMBERS[:2])

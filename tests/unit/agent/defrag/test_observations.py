@@ -11,7 +11,7 @@ from etcd_component.shared.restore.database_file import Damaged
 from tests.unit.agent.defrag.full_member import OWN
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_members import FakeMembers
-from tests.unit.agent.member.sessions import healthy_session, pass_gate
+from tests.unit.agent.member.turns.sessions import healthy_session, pass_gate
 
 __all__ = ["pass_gate"]
 

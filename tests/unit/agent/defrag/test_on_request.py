@@ -5,7 +5,7 @@ import pytest
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.defrag import at_start
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.member.restart_lock import Turn
+from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import EtcdError
 from etcd_component.shared.adoption.adoption_record import NodeAdoption

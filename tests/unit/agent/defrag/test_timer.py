@@ -17,7 +17,7 @@ from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import machine
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 __all__ = ["machine"]
 

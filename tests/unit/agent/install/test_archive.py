@@ -13,7 +13,7 @@ from unittest import mock
 import pytest
 
 from etcd_component.agent.install import archive, binary
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime.options import BinaryOptions
 from etcd_component.agent.system import host
 from etcd_component.shared.io import files

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from etcd_component.agent.install import adoption
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import download
 from etcd_component.agent.upgrade import snapshot

@@ -7,7 +7,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.member import boot_drop_in, data_directory
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.units import boot_drop_in
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.report import services
 from etcd_component.agent.runtime import claim_file, markers
@@ -17,10 +18,10 @@ from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdopti
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import Paths
-from tests.unit import running
 from tests.unit.agent.claims import PACKAGED_ONLY, claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.helpers.etcd import running
 
 
 def test_free_machine_is_claimed(system):

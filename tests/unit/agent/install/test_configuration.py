@@ -12,7 +12,8 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.agent.install import configure
-from etcd_component.agent.member import config_file, data_directory, data_owner, drift
+from etcd_component.agent.member.data import data_directory, data_owner
+from etcd_component.agent.member.installation import config_file, drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
@@ -21,11 +22,11 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.version import VersionChange
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.shared.protocol.sections import join_sections, sections
-from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 from tests.unit.agent.installed import settings_with
+from tests.unit.helpers.etcd import databases
 
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.install import final_snapshot, guard, uninstall
-from etcd_component.agent.member import next_start
+from etcd_component.agent.member.checks import next_start
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.system import host

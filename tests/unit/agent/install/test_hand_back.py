@@ -15,10 +15,10 @@ from etcd_component.shared.adoption.adoption_record import (
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.owner_file import OWNER_FILE
-from tests.unit import running
 from tests.unit.agent.adopting import FORMER, HAND_BACK, adopted
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_system import THEIR_UNIT
+from tests.unit.helpers.etcd import running
 
 __all__ = ["adopted"]
 

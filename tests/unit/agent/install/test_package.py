@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.install import apt, dnf, package
-from etcd_component.agent.member import former_files, software
+from etcd_component.agent.member.adopted import former_files
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import packages, systemd
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths

@@ -9,7 +9,8 @@ import pytest
 
 from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
-from etcd_component.agent.member import data_directory, unit_names, unit_pin
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.units import unit_names, unit_pin
 from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import mounts

@@ -9,7 +9,7 @@ import pytest
 from cryptography import x509
 
 from dev.authority import Authority
-from etcd_component.agent.member import drift
+from etcd_component.agent.member.installation import drift
 from etcd_component.agent.pki import tls
 from etcd_component.agent.runtime import hold_file
 from etcd_component.etcd_api.errors import AuthNotEnabled, NotFound

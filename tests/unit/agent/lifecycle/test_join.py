@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import add_member
-from etcd_component.agent.member import config_file, software
+from etcd_component.agent.member.installation import config_file, software
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import (
     AlreadyExists,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.agent.member import config_file
+from etcd_component.agent.member.installation import config_file
 from tests.unit.agent.fake_cluster import listed
 
 

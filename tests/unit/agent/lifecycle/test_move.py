@@ -8,7 +8,8 @@ import pytest
 
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import move, remove_member
-from etcd_component.agent.member import data_directory, readiness
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.options import MoveOptions
 from etcd_component.agent.system.waits import Waits

@@ -11,7 +11,8 @@ from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, PeerState
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import rejoin
-from etcd_component.agent.member import data_directory, divergence
+from etcd_component.agent.member.checks import divergence
+from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.lifecycle import rollout
-from etcd_component.agent.member import drift
+from etcd_component.agent.member.installation import drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RolloutOptions
@@ -25,7 +25,7 @@ from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -106,15 +106,15 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "upgrade.downgrade.begin": lambda *_: result.recorder("downgrade")() or result.took_a_while,
         "upgrade.downgrade.call_off": result.recorder("call off"),
         "upgrade.snapshot.ensure": lambda *_: result.recorder("snapshot")() or result.took_a_while,
-        "member.readiness.restart_member": result.recorder("restart"),
-        "member.readiness.await_member": result.recorder("await"),
-        "member.readiness.remember_peers": result.recorder("remember"),
-        "member.software.link_version": result.recorder("link"),
-        "member.software.is_linked": lambda *_: result.up_to_date,
-        "member.software.is_program": lambda _: True,
-        "member.space.has_alarm": lambda *_: False,
-        "member.start.is_up_to_date": lambda *_: result.up_to_date,
-        "member.start.fingerprint": lambda _: "0123456789ab",
+        "member.process.readiness.restart_member": result.recorder("restart"),
+        "member.process.readiness.await_member": result.recorder("await"),
+        "member.process.readiness.remember_peers": result.recorder("remember"),
+        "member.installation.software.link_version": result.recorder("link"),
+        "member.installation.software.is_linked": lambda *_: result.up_to_date,
+        "member.installation.software.is_program": lambda _: True,
+        "member.data.space.has_alarm": lambda *_: False,
+        "member.process.start.is_up_to_date": lambda *_: result.up_to_date,
+        "member.process.start.fingerprint": lambda _: "0123456789ab",
     }
     for name, function in functions.items():
         monkeypatch.setattr(f"etcd_component.agent.{name}", function)
@@ -241,7 +241,9 @@ def test_member_that_stopped_after_the_gate_transfers_nothing(steps: Steps) -> N
 def test_rollout_is_refused_if_etcd_version_is_not_installed(
     steps: Steps, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.member.software.is_program", lambda _: False)
+    monkeypatch.setattr(
+        "etcd_component.agent.member.installation.software.is_program", lambda _: False
+    )
     with pytest.raises(Refusal, match=r"etcd 3\.9\.9 is not on this machine"):
         steps.do("3.9.9")
     assert steps.performed == []
@@ -407,7 +409,7 @@ def take_part(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, *names: str) -> b
         (tmp_path / "member" / "wal" / "0.wal").touch()
     starts: list[object] = []
     monkeypatch.setattr(
-        "etcd_component.agent.member.readiness.start_member",
+        "etcd_component.agent.member.process.readiness.start_member",
         lambda *arguments: starts.append(arguments),
     )
     run: Any = SimpleNamespace(waits=Waits())

@@ -10,7 +10,7 @@ import pytest
 
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.lifecycle import root_reset
-from etcd_component.agent.member import private_start, readiness
+from etcd_component.agent.member.process import private_start, readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.waits import Waits

@@ -10,7 +10,8 @@ import pytest
 from dev.authority import Authority
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.lifecycle import rollout
-from etcd_component.agent.member import readiness, shutdown, software, start
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.member.process import readiness, shutdown, start
 from etcd_component.agent.pki import certificate_trial, expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance

@@ -10,7 +10,7 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.member import drift
+from etcd_component.agent.member.installation import drift
 from etcd_component.agent.pki import certificate_trial, tls
 from etcd_component.agent.pki.certificate_trial import dropped_authorities, rejection_reason
 from etcd_component.agent.runtime import frame

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.preflight import (
     command,
     file_access,

@@ -10,7 +10,7 @@ from etcd_component.agent.preflight import latency
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import tcp
 from etcd_component.remote_agent.timing_flags import timing_flags
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 
 
 class Link:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.claiming import MachineUse
-from etcd_component.agent.member import data_owner
+from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.preflight import (
     command,
     diagnosis,

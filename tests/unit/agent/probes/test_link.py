@@ -16,7 +16,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.adopting import HAND_BACK, adopted
 from tests.unit.agent.https_server import OK, Server
-from tests.unit.observed import REJECTED_LINKS
+from tests.unit.helpers.etcd.observed import REJECTED_LINKS
 
 __all__ = ["adopted"]
 

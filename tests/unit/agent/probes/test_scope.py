@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.member import readiness
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.probes import survey
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.system import systemd
@@ -16,7 +16,7 @@ from etcd_component.shared.diagnosis.machine_readings import EtcdEnding, Flushes
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.command_lines import ROLLOUT, events, start
-from tests.unit.observed import REJECTED_LINKS
+from tests.unit.helpers.etcd.observed import REJECTED_LINKS
 
 __all__ = ["events", "start"]
 

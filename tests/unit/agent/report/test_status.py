@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
-from etcd_component.agent.member import boot_drop_in, unit_pin, user_namespaces
+from etcd_component.agent.member.units import boot_drop_in, unit_pin, user_namespaces
 from etcd_component.agent.report import describe, status
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.etcd_api.members import Member

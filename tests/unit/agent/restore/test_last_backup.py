@@ -18,9 +18,9 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.protocol.backup_settings import BackupSettings
-from tests.unit import databases
 from tests.unit.agent.backup.fake_member import member
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.etcd import databases
 
 __all__ = ["machine", "member"]
 

@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.restore import former_cluster, prepare, steps
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
@@ -19,10 +19,10 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io import output
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore.restoring import first_revision, over_quota
-from tests.unit import databases
 from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_programs import programs
+from tests.unit.helpers.etcd import databases
 
 __all__ = ["machine", "programs"]
 

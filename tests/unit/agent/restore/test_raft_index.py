@@ -8,7 +8,7 @@ from etcd_component.agent.restore import raft_index
 from etcd_component.shared.io import files
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.protobuf import encode
-from tests.unit import databases
+from tests.unit.helpers.etcd import databases
 
 STATE, SNAPSHOT = 3, 5
 

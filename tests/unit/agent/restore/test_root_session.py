@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.etcd.session import Credentials
-from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import root
 from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_etcd import ROOT

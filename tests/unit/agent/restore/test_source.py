@@ -23,9 +23,9 @@ from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore.sources import Entry, unreadable
-from tests.unit import databases
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
+from tests.unit.helpers.etcd import databases
 
 if TYPE_CHECKING:
     from pathlib import Path

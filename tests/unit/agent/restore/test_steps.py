@@ -19,7 +19,8 @@ from etcd_component.agent.decide.peer_reports import (
     PeerState,
 )
 from etcd_component.agent.lifecycle import add_member, join, resume
-from etcd_component.agent.member import data_directory, shutdown
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.frame import Run

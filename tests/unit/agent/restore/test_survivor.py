@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.node_state import Replaced
-from etcd_component.agent.member import readiness, shutdown
+from etcd_component.agent.member.process import readiness, shutdown
 from etcd_component.agent.restore import survivor
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance

@@ -16,8 +16,8 @@ from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore import patroni_keys
-from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.helpers.etcd import databases
 
 SWITCH = "restore-switch --number 1"
 RESTORED = databases.database()

@@ -13,8 +13,8 @@ from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.host import Mount
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
-from tests.unit import databases
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.etcd import databases
 
 __all__ = ["machine"]
 

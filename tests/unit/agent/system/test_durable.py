@@ -11,8 +11,9 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.install import archive
-from etcd_component.agent.member import config_file, data_directory, data_owner, drift, own_files
-from etcd_component.agent.member.software import PROGRAMS
+from etcd_component.agent.member.data import data_directory, data_owner
+from etcd_component.agent.member.installation import config_file, drift, own_files
+from etcd_component.agent.member.installation.software import PROGRAMS
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import privileges, process, service_account, systemd
@@ -246,13 +247,13 @@ EXCUSED = {
         *("backups/stores/__init__", "backups/stores/sftp", "backups/storing", "backup/trial"),
         *("backup/directory_store:clean_up", "backup/verify", "first_contact/program"),
         *("install/archive:_take_upload", "install/apt:hold_units_back", "system/download"),
-        *("member/scratch_etcd", "restore/root", "restore/source", "restore/survivor"),
+        *("member/process/scratch_etcd", "restore/root", "restore/source", "restore/survivor"),
         "system/packages:_apt_has",
     ),
     "flushed by the caller, or by the next step": (
         *("backup/directory_store:_rename_unless_taken", "first_contact/login"),
         *("install/copies:install", "install/archive:unpack"),
-        "member/data_directory:_empty",
+        "member/data/data_directory:_empty",
     ),
     "tested above": ("io/files",),
 }

@@ -9,13 +9,9 @@ from etcd_component.agent.backup import schedule
 from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.install import configure, final_snapshot
-from etcd_component.agent.member import (
-    data_directory,
-    data_owner,
-    former_unit,
-    hidden_data,
-    start,
-)
+from etcd_component.agent.member.adopted import former_unit
+from etcd_component.agent.member.data import data_directory, data_owner, hidden_data
+from etcd_component.agent.member.process import start
 from etcd_component.agent.monitor import claim as monitor_claim
 from etcd_component.agent.monitor import data_disk
 from etcd_component.agent.monitor import preflight as monitor_preflight

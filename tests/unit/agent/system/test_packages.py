@@ -8,7 +8,7 @@ import pytest
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.system import packages, process
 from etcd_component.shared.io.output import Refusal
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
 
 LOCKS = [
     "E: Unable to acquire the dpkg frontend lock (/var/lib/dpkg/lock-frontend), is another",

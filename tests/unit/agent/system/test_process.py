@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.member import scratch_etcd
+from etcd_component.agent.member.process import scratch_etcd
 from etcd_component.agent.system import packages, process
 from etcd_component.shared.backups.stores.s3 import command
 from etcd_component.shared.machine.paths import SEARCH_PATH

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd.wal import read_from
-from etcd_component.agent.member import software
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.upgrade import old_entries
 from etcd_component.agent.upgrade.old_entries import (
     log_has_old_entries,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.install import binary
-from etcd_component.agent.member import readiness
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.agent.runtime.instance import Instance
@@ -24,7 +24,7 @@ from etcd_component.shared.members.version import Survey, VersionChange
 from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -107,11 +107,13 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(paths, "RUN", tmp_path / "run")
     monkeypatch.setattr(paths, "SOFTWARE", tmp_path / "opt")
     monkeypatch.setattr(
-        "etcd_component.agent.member.software.VERSIONS", tmp_path / "opt" / "versions"
+        "etcd_component.agent.member.installation.software.VERSIONS", tmp_path / "opt" / "versions"
     )
-    monkeypatch.setattr("etcd_component.agent.member.software.is_program", lambda path: True)
     monkeypatch.setattr(
-        "etcd_component.agent.member.software.reported_version",
+        "etcd_component.agent.member.installation.software.is_program", lambda path: True
+    )
+    monkeypatch.setattr(
+        "etcd_component.agent.member.installation.software.reported_version",
         lambda path: path.parts[-3] if path.parts[-3] in result.installed else "",
     )
     monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: result.active)

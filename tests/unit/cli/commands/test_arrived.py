@@ -13,7 +13,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.collect.desired import DesiredCluster
-from tests.unit.moving import MAIN, keys, machine, store
+from tests.unit.helpers.clients.moving import MAIN, keys, machine, store
 
 BOTH, OTHER = "db-1 db-2", "/service/other/"
 ACCESS = UsersAndRoles(

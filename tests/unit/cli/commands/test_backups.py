@@ -26,7 +26,7 @@ from etcd_component.shared.io.output import AskAnother
 from etcd_component.ssh import client
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 
 NOW = 1_797_602_700
 SNAPSHOT = b"all keys"

@@ -19,8 +19,8 @@ from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import client_files
 from etcd_component.render.client_files import ClientBundle
-from tests.unit.bundles import AWKWARD, client_bundle, write_client_bundle
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.clients.bundles import AWKWARD, client_bundle, write_client_bundle
+from tests.unit.helpers.program.recording import cluster, recorded
 
 
 def text(name: str, bundle: ClientBundle, directory: str | None = None) -> str:

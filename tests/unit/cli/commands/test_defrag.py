@@ -13,10 +13,10 @@ from etcd_component.status.findings.defrag import defrag_findings
 from etcd_component.status.results import ClusterView, Row
 from tests.unit.cli.fake_nodes import Nodes, fake
 from tests.unit.cli.stacks import run, state_of
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.states import after
 from tests.unit.preview.summaries import NO_CHANGES, summary
-from tests.unit.recording import cluster, recorded
-from tests.unit.states import after
 
 __all__ = ["fake"]
 

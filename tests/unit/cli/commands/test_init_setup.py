@@ -21,7 +21,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import Login, LoginSettings, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 
 KEY, OTHER = (
     "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0 " + byte * 32).decode()

@@ -20,7 +20,7 @@ from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed
 from etcd_component.ssh import LoginSettings
 from etcd_component.status.discovery.inspection import Inspection
 from tests.unit.cli.inspections import SEQS, adopting, on, reported
-from tests.unit.running import ACCESS, declared, found, loaded, member, url
+from tests.unit.helpers.etcd.running import ACCESS, declared, found, loaded, member, url
 
 
 def test_pigstys_cluster_needs_only_its_id_version_and_ca():

@@ -12,7 +12,7 @@ from etcd_component.shared.adoption.found import OURS, Access, InspectionRequest
 from etcd_component.shared.values.sizes import MIB
 from tests.unit.agent.adopt.foreign_member import etcd
 from tests.unit.cli.inspections import adopting
-from tests.unit.running import declared, found
+from tests.unit.helpers.etcd.running import declared, found
 
 __all__ = ["etcd"]
 

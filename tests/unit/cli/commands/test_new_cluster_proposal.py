@@ -11,8 +11,8 @@ from etcd_component.cli.commands import inspect
 from etcd_component.cli.commands.inspect import migration_steps
 from etcd_component.cli.commands.inspect.new_cluster_proposal import propose
 from etcd_component.status.discovery.inspection import Inspection
-from tests.unit.moving import MAIN, keys, machine, store
-from tests.unit.running import found, loaded, member
+from tests.unit.helpers.clients.moving import MAIN, keys, machine, store
+from tests.unit.helpers.etcd.running import found, loaded, member
 
 OLD = {"version": "3.4.23"}
 

@@ -15,8 +15,8 @@ import pytest
 from etcd_component import by_cluster
 from etcd_component.cli import main as command_line
 from tests.docs.pages import PAGES
-from tests.unit.bundles import AWKWARD
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.clients.bundles import AWKWARD
+from tests.unit.helpers.program.recording import cluster, recorded
 
 ROOT = Path(__file__).parents[4]
 KEY = "-----BEGIN EC PRIVATE KEY-----\nof the client\n-----END EC PRIVATE KEY-----\n"

@@ -18,7 +18,8 @@ from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import MachineFinding
-from tests.unit import exported, recording
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.state import exported
 
 _PULUMI = """#!/bin/sh
 case "$1 $2" in

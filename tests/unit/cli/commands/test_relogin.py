@@ -13,8 +13,8 @@ from etcd_component.state import editing, last_update
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import login_of, revealed
 from tests.unit.cli.stacks import state_of
-from tests.unit.recording import Recording, cluster
-from tests.unit.ssh_logins import (
+from tests.unit.helpers.program.recording import Recording, cluster
+from tests.unit.helpers.state.ssh_logins import (
     COMMAND,
     LOGINS,
     OTHER_KEY,

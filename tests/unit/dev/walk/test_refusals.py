@@ -10,9 +10,9 @@ from dev.walk.operations.base import REASONS
 from dev.walk.steps import Step
 from etcd_component import InvalidInventory
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.checking import refused
-from tests.unit.exported import state_after
-from tests.unit.recording import recorded
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state.exported import state_after
 
 ADDRESSES = {node: f"192.0.2.{10 + node}" for node in range(5)}
 TWO = Cluster({}, initial_variables("3.6.16")).adding(0, 1).using(etcd_backup=True)

@@ -11,7 +11,7 @@ from dev.walk.invariants import Violation
 from dev.walk.operations.space import FAULTS
 from dev.walk.watcher import next_revision
 from etcd_component.agent.defrag import usage
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 BEGUN, FINISHED = "defragmenting", "finished defragmenting directory"
 

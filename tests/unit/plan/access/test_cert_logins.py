@@ -15,7 +15,7 @@ from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
-from tests.unit.cert_logins import (
+from tests.unit.helpers.pki.cert_logins import (
     ANOTHER,
     CAS,
     FOR_LOGINS,
@@ -25,10 +25,10 @@ from tests.unit.cert_logins import (
     errors,
     exported,
 )
-from tests.unit.checking import refused
-from tests.unit.half_done import interrupted
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.half_done import interrupted
 
 KEYS = Permission("readwrite", "prefix", "/app/")
 APP, TOOL = Client("app", "generic", KEYS), Client("tool", "generic", KEYS, login="certificate")

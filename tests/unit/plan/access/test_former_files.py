@@ -20,10 +20,10 @@ from etcd_component.state import backend
 from etcd_component.state.last_update import parse
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.clients.copies import copy_findings
-from tests.unit.client_certificates import declared, resource, up
-from tests.unit.exported import record_of
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import node
+from tests.unit.helpers.pki.client_certificates import declared, resource, up
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import node
+from tests.unit.helpers.state.exported import record_of
 
 END = datetime(2120, 1, 1, tzinfo=UTC).timestamp()
 HOSTS = Delivery((node("10.10.20.10"),))

@@ -4,8 +4,8 @@ import pulumi
 import pytest
 
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export
-from tests.unit.recording import cluster, record
+from tests.unit.helpers.program.recording import cluster, record
+from tests.unit.helpers.state.exported import export
 
 
 @pytest.fixture(autouse=True)

@@ -9,9 +9,9 @@ from etcd_component.plan import conflicts
 from etcd_component.plan.access.root_password import unknown_password
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import StackRecord
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 
 
 def after(generation: int) -> LastUpdate:

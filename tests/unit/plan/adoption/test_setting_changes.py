@@ -6,7 +6,7 @@ from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.render import yaml_text
 from etcd_component.render.configuration import etcd_config
 from etcd_component.shared.adoption import settings
-from tests.unit.running import declared, found
+from tests.unit.helpers.etcd.running import declared, found
 
 
 def listed(running, **variables):

@@ -11,7 +11,7 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.model import Permission, Restore, User
-from etcd_component.observe import client_servers
+from etcd_component.observe.clients import client_servers
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.delivery import early_edits
 from etcd_component.plan.patroni import known_members
@@ -20,9 +20,10 @@ from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
 from etcd_component.state.last_update import parse
-from tests.unit.checking import having_seen
-from tests.unit.client_reports import DOWN, FIRST, GOOD, HOSTED, SECOND, SERVERS, running, served
-from tests.unit.demotions import (
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.demotions import (
     CERTAIN,
     HARMLESS,
     PG,
@@ -33,11 +34,19 @@ from tests.unit.demotions import (
     used,
     verdict,
 )
-from tests.unit.exported import with_client_certificates
-from tests.unit.external_cas import EXPIRED, OTHER, RENEWED, VALID
-from tests.unit.half_done import exported
-from tests.unit.models import with_all
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.state.exported import with_client_certificates
+from tests.unit.helpers.state.half_done import exported
+from tests.unit.plan.delivery.client_reports import (
+    DOWN,
+    FIRST,
+    GOOD,
+    HOSTED,
+    SECOND,
+    SERVERS,
+    running,
+    served,
+)
 
 BOTH, SIGNED = ({"ca_trusted": (1, 2), "ca_signing": number} for number in (1, 2))
 REMOVED = {"ca_trusted": (2,)}
@@ -321,9 +330,9 @@ def test_the_preview_of_a_cure_looks_at_no_server(monkeypatch):
 def test_a_preview_ends_although_a_server_hangs():
     program = """
 import threading
-from etcd_component.observe import client_servers
-from tests.unit.client_reports import HOSTED
-from tests.unit.demotions import planned, used
+from etcd_component.observe.clients import client_servers
+from tests.unit.plan.delivery.client_reports import HOSTED
+from tests.unit.helpers.plan.demotions import planned, used
 
 asked = threading.Event()
 client_servers.visit = lambda *_: asked.set() or threading.Event().wait()

@@ -18,11 +18,11 @@ from etcd_component.state.values import replace_secrets
 from etcd_component.status.collect import desired, passwords
 from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.output import update_summary
-from tests.unit.client_certificates import current, resource, up
-from tests.unit.exported import export, record_of
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
-from tests.unit.simulated_servers import MAIN
+from tests.unit.helpers.clients.simulated_servers import MAIN
+from tests.unit.helpers.pki.client_certificates import current, resource, up
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import export, record_of
 
 OLD, NEW = "the-old-password", "the-new-password"
 TOOL = replace(MAIN, name="tool", password=OLD)

@@ -10,7 +10,16 @@ from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, DeliveryReport
 from etcd_component.state.records.handover import Handover
-from tests.unit.client_reports import DOWN, FIRST, GOOD, HOSTED, SECOND, SERVERS, running, served
+from tests.unit.plan.delivery.client_reports import (
+    DOWN,
+    FIRST,
+    GOOD,
+    HOSTED,
+    SECOND,
+    SERVERS,
+    running,
+    served,
+)
 
 OLD = replace(GOOD, differs=(PASSWORD,))
 WIDE = replace(HOSTED, permission=Permission("readwrite", "prefix", "/pg/"))

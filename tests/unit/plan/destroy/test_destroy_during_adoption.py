@@ -4,9 +4,9 @@ from dataclasses import replace
 
 from etcd_component.plan import conflicts
 from etcd_component.shared.operations.operations import Operation
-from tests.unit.exported import record_of, state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import record_of, state_after
 
 
 def test_no_user_is_removed_by_the_update_that_takes_the_destroy_back():

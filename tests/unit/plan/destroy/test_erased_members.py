@@ -9,7 +9,7 @@ from etcd_component.cli.commands import destroy, inspect
 from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import root_password
-from etcd_component.observe import adoption
+from etcd_component.observe.existing_etcd import adoption
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.destroy import erased_members
 from etcd_component.shared.adoption.found import OURS, Access, Installed
@@ -19,12 +19,12 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
-from tests.unit.checking import refused
 from tests.unit.cli.inspections import on
-from tests.unit.exported import export
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
-from tests.unit.running import declared, found
+from tests.unit.helpers.etcd.running import declared, found
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import export
 
 STEPS = ("", "-guard", "-removal-check", "-node", "-agent", "-login", "-origin")
 SNAPSHOT = "final snapshot with the highest revision from /var/backups/etcd/final"

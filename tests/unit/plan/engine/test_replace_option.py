@@ -10,8 +10,8 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.pulumi_arguments import to_replace
 from etcd_component.plan.engine import replace_option
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.checking import in_run
-from tests.unit.plans import stack_plan_of
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"
 INSTANCE = f"{CLUSTER_URN}etcd-component:index:Instance$command:remote:Command::"

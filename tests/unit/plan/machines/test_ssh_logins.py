@@ -5,15 +5,15 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.observe import logins, outdated_logins
+from etcd_component.observe.connections import logins, outdated_logins
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.ssh.probe import Answer
-from tests.unit.checking import having_seen, in_run
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster
+from tests.unit.helpers.plan.checking import having_seen, in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
 
 PRINTED = "+ export PGPASSWORD=hunter2; + exit 1"
 """A login script with `set -x` prints this."""

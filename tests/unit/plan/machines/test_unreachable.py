@@ -10,11 +10,11 @@ from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.plan.types import names_of
-from tests.unit.checking import having_seen
-from tests.unit.exported import state_after
-from tests.unit.full_cluster import HIGH, LOW, RAISED, marked, members
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, record, recorded
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.full_cluster import HIGH, LOW, RAISED, marked, members
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.state.exported import state_after
 
 
 @pytest.fixture(scope="module")

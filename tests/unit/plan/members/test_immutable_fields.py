@@ -11,9 +11,9 @@ from etcd_component.plan.members.immutable_fields import refusal
 from etcd_component.plan.members.removals import unsafe
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import UNAVAILABLE
-from tests.unit.exported import export
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster, node, recorded
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.exported import export
 
 ORIGIN = ["10.10.10.10", "/data/etcd", "voter"]
 

@@ -9,7 +9,8 @@ import yaml
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.model import Permission, Restore
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
-from etcd_component.observe import edit, scopes
+from etcd_component.observe import edit
+from etcd_component.observe.clients import scopes
 from etcd_component.plan.checks import PREFLIGHT, CheckStage, checked
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
@@ -17,8 +18,10 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import is_revealed
-from tests.unit.checking import having_seen, in_run
-from tests.unit.demotions import (
+from tests.unit.helpers.model.models import setting, with_all, with_instance
+from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER
+from tests.unit.helpers.plan.checking import having_seen, in_run
+from tests.unit.helpers.plan.demotions import (
     CERTAIN,
     HARMLESS,
     POSSIBLE,
@@ -29,12 +32,10 @@ from tests.unit.demotions import (
     used,
     verdict,
 )
-from tests.unit.exported import with_client_certificates
-from tests.unit.external_cas import EXPIRED, OTHER
-from tests.unit.half_done import exported, interrupted_exports
-from tests.unit.models import setting, with_all, with_instance
-from tests.unit.plans import stack_plan_of
-from tests.unit.states import NEW, after_update_to
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.state.exported import with_client_certificates
+from tests.unit.helpers.state.half_done import exported, interrupted_exports
+from tests.unit.helpers.state.states import NEW, after_update_to
 
 ROTATED, NEW_PORT = client(password_generation=2), with_all(used(), client_port=2389)
 READ_ONLY = client(permission=Permission("read", "prefix", "/pg/"))

@@ -6,12 +6,12 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import connection_resets
 from etcd_component.shared.patroni.scope import ScopesReading
-from tests.unit.checking import having_seen
-from tests.unit.demotions import CERTAIN, client, planned, scope, used, verdict
-from tests.unit.models import with_all
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster
-from tests.unit.states import after_update_to
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.demotions import CERTAIN, client, planned, scope, used, verdict
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.states import after_update_to
 
 DOUBTS = [({"skipped": ("/app/",)}, "below /app/"), ({"is_stale": True}, "no quorum")]
 

@@ -11,10 +11,20 @@ from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.trust_change.outcomes import StopError
-from tests.unit.adopted_states import RECORD
-from tests.unit.checking import having_seen, in_run
-from tests.unit.demotions import CERTAIN, HARMLESS, PG, client, planned, said, scope, used, verdict
-from tests.unit.models import with_all
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.plan.checking import having_seen, in_run
+from tests.unit.helpers.plan.demotions import (
+    CERTAIN,
+    HARMLESS,
+    PG,
+    client,
+    planned,
+    said,
+    scope,
+    used,
+    verdict,
+)
+from tests.unit.helpers.state.adopted_states import RECORD
 
 GROUPS = scope("main/0"), scope("main/1")
 ROTATED, NEW_PORT = client(password_generation=2), with_all(used(), client_port=2389)

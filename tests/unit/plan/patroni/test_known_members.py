@@ -9,10 +9,10 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
-from tests.unit.checking import having_seen
-from tests.unit.demotions import grown, of_members, scope
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import node
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.demotions import grown, of_members, scope
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import node
 
 ALL = ("etcd-1", "etcd-2", "etcd-3")
 YOUNG = Endpoint(30, serving=ALL)

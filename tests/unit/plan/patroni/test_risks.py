@@ -9,8 +9,9 @@ from etcd_component.advice import clients as table
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model import Backup, Permission, Role, User
 from etcd_component.model.adoption import Adoption
-from tests.unit.adopted_states import RECORD
-from tests.unit.demotions import (
+from tests.unit.helpers.model.models import with_all, with_instance
+from tests.unit.helpers.pki.external_cas import VALID
+from tests.unit.helpers.plan.demotions import (
     CERTAIN,
     HARMLESS,
     PG,
@@ -23,10 +24,9 @@ from tests.unit.demotions import (
     used,
     verdict,
 )
-from tests.unit.external_cas import VALID
-from tests.unit.models import with_all, with_instance
-from tests.unit.recording import node
-from tests.unit.states import NEW
+from tests.unit.helpers.program.recording import node
+from tests.unit.helpers.state.adopted_states import RECORD
+from tests.unit.helpers.state.states import NEW
 
 ROTATED = replace(PG, password_generation=2)
 OTHER = replace(SECOND, permission=Permission("readwrite", "prefix", "/pg/main2/"))

@@ -10,9 +10,9 @@ from etcd_component.model.resource_types import CLUSTER, STASH
 from etcd_component.plan.pki.ca_rotation import skipped_steps
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
-from tests.unit.exported import stack_of
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.exported import stack_of
 
 
 @pytest.mark.parametrize(

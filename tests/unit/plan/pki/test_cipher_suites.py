@@ -1,9 +1,9 @@
 """Cipher suites without ECDSA lock out clients with TLS 1.2, however the cluster came about."""
 
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.adopted_states import refusal
-from tests.unit.exported import state_after
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.adopted_states import refusal
+from tests.unit.helpers.state.exported import state_after
 
 RSA, ECDSA = (f"TLS_ECDHE_{kind}_WITH_AES_128_GCM_SHA256" for kind in ("RSA", "ECDSA"))
 ONLY_RSA = {"cipher-suites": [RSA]}

@@ -13,17 +13,17 @@ from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
 from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, Resource, parse
-from tests.unit.checking import in_run
-from tests.unit.client_certificates import (
+from tests.unit.helpers.pki.client_certificates import (
     current,
     declared,
     resource,
     up,
 )
-from tests.unit.exported import export, record_of, with_client_certificates
-from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, record, serial
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, record, serial
+from tests.unit.helpers.state.exported import export, record_of, with_client_certificates
+from tests.unit.helpers.state.half_done import EMPTY, begun, exported, interrupted_exports
 
 CA, KEY = sample_ca.generate()
 

@@ -14,11 +14,11 @@ from etcd_component.plan.pki import ca_rotation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, PkiRecord
-from tests.unit.cert_logins import ON, ROTATION, errors, exported
-from tests.unit.checking import refused
-from tests.unit.half_done import interrupted
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster
+from tests.unit.helpers.pki.cert_logins import ON, ROTATION, errors, exported
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.half_done import interrupted
 
 CAS = {number: Authority(name=f"CA {number}") for number in (1, 2, 3)}
 

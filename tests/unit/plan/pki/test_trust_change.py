@@ -8,11 +8,11 @@ from dev.authority import Authority
 from etcd_component.model import Restore
 from etcd_component.plan.pki import trust_change
 from etcd_component.state.last_update import parse
-from tests.unit.demotions import PG
-from tests.unit.external_cas import EXPIRED, OTHER
-from tests.unit.half_done import exported, interrupted
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster
+from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER
+from tests.unit.helpers.plan.demotions import PG
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.half_done import exported, interrupted
 
 ALL = ("etcd-1", "etcd-2", "etcd-3")
 BOTH, SIGNED = ({"ca_trusted": (1, 2), "ca_signing": number} for number in (1, 2))

@@ -8,10 +8,10 @@ from etcd_component.model import Restore
 from etcd_component.plan.restore import fencing
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.state.last_update import RecordedCommand
-from tests.unit.exported import record_of, state_after
-from tests.unit.models import setting
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.model.models import setting
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import record_of, state_after
 
 
 @pytest.fixture(scope="module")

@@ -9,14 +9,14 @@ import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.observe import edit
-from etcd_component.observe.restore_source import locate
+from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.state.last_update import LastUpdate
-from tests.unit import databases
-from tests.unit.checking import refused
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.etcd import databases
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 
 LATEST = Restore(1, backup="latest")
 

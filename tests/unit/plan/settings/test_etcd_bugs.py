@@ -7,7 +7,7 @@ import pytest
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
-from tests.unit.adoption_site import running, site
+from tests.unit.helpers.program.adoption_site import running, site
 
 __all__ = ["site"]
 READS, LISTS, STATUS = "lets a user read all keys", "lists its members only", "answers `Status`"

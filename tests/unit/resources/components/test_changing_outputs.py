@@ -14,9 +14,9 @@ from etcd_component.model import resource_types
 from etcd_component.render import sample_ca
 from etcd_component.state import saved_plan
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export
-from tests.unit.recording import Recording, record
-from tests.unit.saved_plans import assert_conforms, with_real_requests
+from tests.unit.helpers.program.recording import Recording, record
+from tests.unit.helpers.program.saved_plans import assert_conforms, with_real_requests
+from tests.unit.helpers.state.exported import export
 
 KEYS = [Ed25519PrivateKey.generate() for _ in range(2)]
 PEM = formats.Encoding.PEM, formats.PrivateFormat.OpenSSH, formats.NoEncryption()

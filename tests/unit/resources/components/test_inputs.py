@@ -8,8 +8,8 @@ import pytest
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model.resource_types import COMMAND, INSTANCE
 from etcd_component.state.last_update import Resource
-from tests.unit import recording
-from tests.unit.exported import state_after
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.state.exported import state_after
 from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
 __all__ = ["said"]

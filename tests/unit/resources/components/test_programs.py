@@ -12,7 +12,7 @@ from pulumi.runtime.stack import massage
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
-from tests.unit import recording
+from tests.unit.helpers.program import recording
 from tests.unit.resources.programs import ADDRESS, nodes, record
 
 SECRET = "s3cr3t line\n" * 9

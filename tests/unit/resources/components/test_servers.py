@@ -12,7 +12,7 @@ from etcd_component.resources.components.provider_names import python_arguments
 from etcd_component.ssh import client
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
-from tests.unit import recording
+from tests.unit.helpers.program import recording
 from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
 __all__ = ["said"]

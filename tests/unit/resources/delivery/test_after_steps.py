@@ -14,9 +14,9 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.last_update import parse
-from tests.unit.exported import export, record_of
-from tests.unit.recording import cluster, node, record, recorded
-from tests.unit.simulated_servers import HOSTS, MAIN, REPLICA, Machine, World
+from tests.unit.helpers.clients.simulated_servers import HOSTS, MAIN, REPLICA, Machine, World
+from tests.unit.helpers.program.recording import cluster, node, record, recorded
+from tests.unit.helpers.state.exported import export, record_of
 
 
 def model(size=1, **fields):

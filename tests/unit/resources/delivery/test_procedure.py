@@ -8,7 +8,7 @@ from etcd_component.model import Delivery
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.protocol.delivery import DeliveryReport
-from tests.unit.simulated_servers import (
+from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
     MAIN,
     PASSWORD,

@@ -14,12 +14,12 @@ from dev.authority import Authority, unlocked
 from etcd_component import EtcdCluster
 from etcd_component.model import Backup, Monitor, Restore
 from etcd_component.shared.operations.operations import Operation
-from tests.unit.models import host, setting
-from tests.unit.operations import ADOPTED, CREATED, EDITS
-from tests.unit.recording import cluster as plain
-from tests.unit.recording import node, recorded
-from tests.unit.ssh_logins import as_logged_in
-from tests.unit.states import NEW, created, state
+from tests.unit.helpers.model.models import host, setting
+from tests.unit.helpers.program.recording import cluster as plain
+from tests.unit.helpers.program.recording import node, recorded
+from tests.unit.helpers.state.operations import ADOPTED, CREATED, EDITS
+from tests.unit.helpers.state.ssh_logins import as_logged_in
+from tests.unit.helpers.state.states import NEW, created, state
 
 CA = Authority()
 SHAPES = {

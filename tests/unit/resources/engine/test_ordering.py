@@ -6,9 +6,9 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component.resources.engine import ordering
 from etcd_component.shared.operations.operations import Operation
-from tests.unit.operations import CREATED, EDITS
-from tests.unit.recording import FAILED, record
-from tests.unit.states import created
+from tests.unit.helpers.program.recording import FAILED, record
+from tests.unit.helpers.state.operations import CREATED, EDITS
+from tests.unit.helpers.state.states import created
 
 
 def reader(value):

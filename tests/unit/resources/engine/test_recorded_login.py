@@ -6,8 +6,14 @@ from typing import Any
 import pytest
 
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.recording import PASSWORD, PRIVATE_KEY, Recording, Registered, cluster
-from tests.unit.ssh_logins import (
+from tests.unit.helpers.program.recording import (
+    PASSWORD,
+    PRIVATE_KEY,
+    Recording,
+    Registered,
+    cluster,
+)
+from tests.unit.helpers.state.ssh_logins import (
     COMMAND,
     COPY,
     LOGINS,

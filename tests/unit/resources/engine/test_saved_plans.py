@@ -19,14 +19,14 @@ from etcd_component.model import Monitor as MonitorModel
 from etcd_component.model import resource_types
 from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export, state_after
-from tests.unit.recording import NOW, SECRET, node, record, recorded
-from tests.unit.saved_plans import (
+from tests.unit.helpers.program.recording import NOW, SECRET, node, record, recorded
+from tests.unit.helpers.program.saved_plans import (
     assert_keeps_its_plan,
     assert_plan_allows,
     with_real_requests,
 )
-from tests.unit.stored_by_0_2 import INVENTORY, PREVIOUS
+from tests.unit.helpers.state.exported import export, state_after
+from tests.unit.helpers.state.stored_by_0_2 import INVENTORY, PREVIOUS
 
 CLOCK = "command:local:Command", "etcd-clock"
 CLIENT = {"kind": "patroni", "prefix": "/pg/"}

@@ -2,8 +2,8 @@
 
 from etcd_component.model import Backup, Monitor
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.unit.exported import export
-from tests.unit.recording import awaited, cluster, node, record
+from tests.unit.helpers.program.recording import awaited, cluster, node, record
+from tests.unit.helpers.state.exported import export
 
 
 def test_every_resource_waits_for_its_dependencies_of_the_first_update():

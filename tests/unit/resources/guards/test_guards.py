@@ -6,8 +6,8 @@ import pytest
 from etcd_component.model import Backup, Client, Monitor, Permission, Restore, resource_types
 from etcd_component.preview import removals
 from etcd_component.state import last_update
-from tests.unit.exported import export, stack_of, state_after
-from tests.unit.recording import FAILED, Recording, cluster, node, record, recorded
+from tests.unit.helpers.program.recording import FAILED, Recording, cluster, node, record, recorded
+from tests.unit.helpers.state.exported import export, stack_of, state_after
 
 CLIENTS = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/")),)
 URN = f"urn:pulumi:test::etcd::{resource_types.CLUSTER}::etcd"

@@ -14,8 +14,8 @@ from etcd_component.resources.steps import held_access
 from etcd_component.shared.access.hold import Hold
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
-from tests.unit.exported import export
-from tests.unit.recording import Recording, cluster, node, record, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, node, record, recorded
+from tests.unit.helpers.state.exported import export
 
 KEYS = Permission("readwrite", "prefix", "/pg/")
 CLIENT = Client("pg", "patroni", KEYS, password="old", delivery=Delivery((node("10.10.20.10"),)))

@@ -10,13 +10,13 @@ from unittest.mock import Mock
 import pulumi
 import pytest
 
-from etcd_component.observe import known_members as observed
+from etcd_component.observe.clients import known_members as observed
 from etcd_component.resources.guards import known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
-from tests.unit.demotions import grown, of_members, scope
-from tests.unit.plans import plan_of
-from tests.unit.recording import Recording, node, record
+from tests.unit.helpers.plan.demotions import grown, of_members, scope
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import Recording, node, record
 
 THREE = of_members(1, 2, 3)
 MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))

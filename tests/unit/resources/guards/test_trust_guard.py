@@ -8,8 +8,8 @@ import pytest
 
 from etcd_component.resources.guards import trust_change
 from etcd_component.status.trust_change.outcomes import UnprovenError
-from tests.unit.recording import cluster, record
-from tests.unit.states import after
+from tests.unit.helpers.program.recording import cluster, record
+from tests.unit.helpers.state.states import after
 
 NARROW = {"options": {"tls-min-version": "TLS1.3"}}
 

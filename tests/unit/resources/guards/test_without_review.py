@@ -7,9 +7,9 @@ import pytest
 
 from etcd_component.model import resource_types
 from etcd_component.state.last_update import Resource
-from tests.unit.exported import state_after
-from tests.unit.recording import FAILED, Recording, cluster, record, recorded
-from tests.unit.stored_by_0_2 import PREVIOUS
+from tests.unit.helpers.program.recording import FAILED, Recording, cluster, record, recorded
+from tests.unit.helpers.state.exported import state_after
+from tests.unit.helpers.state.stored_by_0_2 import PREVIOUS
 
 
 def test_cluster_is_not_deleted_when_its_successor_fails():

@@ -9,7 +9,7 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display, node_warnings
 from etcd_component.ssh import client
 from etcd_component.state.records.stack import Deletion, StackRecord
-from tests.unit.recording import node
+from tests.unit.helpers.program.recording import node
 
 OUTPUT = "warning: etcd-1: a\nno warning: b\nwarning: c\nwarning: c [etcd-node join done]"
 

@@ -9,9 +9,9 @@ import pytest
 
 from etcd_component.resources.messages import reachability
 from etcd_component.status.collect import relay
-from tests.unit.exported import record_of, state_after
-from tests.unit.models import with_all
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import record_of, state_after
 
 Answers = Callable[[Mapping[str, OSError]], None]
 

@@ -9,7 +9,10 @@ from etcd_component.model.resource_types import CERTIFICATE
 from etcd_component.plan.adoption import adopted_cluster, adopted_settings
 from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
-from tests.unit.adopted_states import (
+from tests.unit.helpers.model.models import with_all
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.adopted_states import (
     FORMER,
     KEYLESS,
     RECORD,
@@ -17,10 +20,7 @@ from tests.unit.adopted_states import (
     adopting,
     refusal,
 )
-from tests.unit.exported import record_of, state_after
-from tests.unit.models import with_all
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.state.exported import record_of, state_after
 
 WITH_KEY = {**KEYLESS, "ca_key": unlocked(FORMER.key)}
 BOTH = {"ca_trusted": ("external", 1), "ca_signing": "external"}

@@ -8,10 +8,19 @@ from dev.authority import Authority
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.plan import conflicts
 from etcd_component.preview.changes.summary import planned
-from tests.unit.exported import stack_of, state_after
-from tests.unit.external_cas import EXPIRED, OTHER, OWN, RENEWED, VALID, after, external, refusal
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, record, recorded
+from tests.unit.helpers.pki.external_cas import (
+    EXPIRED,
+    OTHER,
+    OWN,
+    RENEWED,
+    VALID,
+    after,
+    external,
+    refusal,
+)
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.state.exported import stack_of, state_after
 
 
 def after_expiry_of_generated(**settings):

@@ -7,9 +7,9 @@ from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
-from tests.unit.exported import state_after
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 
 CLIENTS = tuple(
     Client(name, "patroni", Permission("readwrite", "prefix", f"/pg/{name}/")) for name in "ab"

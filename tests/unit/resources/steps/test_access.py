@@ -9,7 +9,14 @@ from typing import Any
 import pytest
 
 from etcd_component.model import Client, Permission, Role, User
-from tests.unit.recording import OWNER, PASSWORD, Recording, cluster, record, recorded
+from tests.unit.helpers.program.recording import (
+    OWNER,
+    PASSWORD,
+    Recording,
+    cluster,
+    record,
+    recorded,
+)
 
 SECRET = "s3cret \"of\" a 'üser' 🔑"
 APP = Role("app", (Permission("readwrite", "prefix", "/app/"), Permission("read", "key", "/a b")))

@@ -15,8 +15,7 @@ from dev.authority import Authority
 from etcd_component.model import Client, Cluster, Node, Permission
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.resources.messages import certificate_expiry
-from tests.unit.exported import state_after
-from tests.unit.recording import (
+from tests.unit.helpers.program.recording import (
     OWNER,
     PASSWORD,
     PRIVATE_KEY,
@@ -29,6 +28,7 @@ from tests.unit.recording import (
     recorded,
     serial,
 )
+from tests.unit.helpers.state.exported import state_after
 
 DAY = 24 * 60 * 60
 FILES = ("node", "binary", "tls", "config")

@@ -14,11 +14,11 @@ from etcd_component.resources.engine import run
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.left_behind import UNRECORDED
 from etcd_component.status.collect import desired
-from tests.unit import destroying
-from tests.unit.exported import export, stack_of, state_after
-from tests.unit.models import with_instance
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, node, record, recorded, run_after
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, node, record, recorded, run_after
+from tests.unit.helpers.state import destroying
+from tests.unit.helpers.state.exported import export, stack_of, state_after
 from tests.unit.status.observations import exported
 
 FIRST = Restore(1, "etcd-3", survivor="etcd-3")

@@ -10,8 +10,8 @@ import pytest
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
 from etcd_component.state import last_update
-from tests.unit.exported import export, record_of, state_after
-from tests.unit.recording import Recording, cluster, node, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, node, recorded
+from tests.unit.helpers.state.exported import export, record_of, state_after
 
 INITIAL = cluster(2, safeguard=True)
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.unit.operations import CREATED
-from tests.unit.recording import record
-from tests.unit.states import created
+from tests.unit.helpers.program.recording import record
+from tests.unit.helpers.state.operations import CREATED
+from tests.unit.helpers.state.states import created
 
 
 @pytest.mark.parametrize(("missing", "repeated"), [((), []), (("3-config",), ["etcd-3"])])

@@ -13,11 +13,11 @@ from etcd_component.state import clusters
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.saved_plan import SavedPlan
-from tests.unit.exported import export, state_after
-from tests.unit.recording import record, recorded
-from tests.unit.saved_plans import assert_plan_allows
+from tests.unit.helpers.model.zoned import zoned
+from tests.unit.helpers.program.recording import record, recorded
+from tests.unit.helpers.program.saved_plans import assert_plan_allows
+from tests.unit.helpers.state.exported import export, state_after
 from tests.unit.status.observations import exported
-from tests.unit.zoned import zoned
 
 
 def inputs(model):

@@ -9,7 +9,7 @@ import pytest
 from etcd_component.model import Monitor
 from etcd_component.monitoring import units
 from tests.unit.golden import check
-from tests.unit.recording import Recording, cluster, node, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, node, recorded
 
 ON_LOOPBACK = Monitor(node("10.10.10.20"))
 ON_NETWORK = Monitor(

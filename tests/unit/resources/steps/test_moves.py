@@ -5,18 +5,18 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Monitor
-from etcd_component.observe import machines
+from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
-from tests.unit.checking import having_seen, refused
-from tests.unit.exported import export, record_of, stack_of
-from tests.unit.half_done import exported, interrupted
-from tests.unit.models import with_instance
-from tests.unit.plans import monitor_plan_of, plan_of, stack_plan_of
-from tests.unit.recording import cluster, node, recorded
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import having_seen, refused
+from tests.unit.helpers.plan.plans import monitor_plan_of, plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.exported import export, record_of, stack_of
+from tests.unit.helpers.state.half_done import exported, interrupted
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
 

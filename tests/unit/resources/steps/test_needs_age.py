@@ -5,7 +5,7 @@ import pytest
 from etcd_component.model import Backup, Restore
 from etcd_component.model.backup import AgeKey
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.program.recording import cluster, recorded
 
 KEYS = (AgeKey("age1public", "AGE-SECRET-KEY-1"),)
 

@@ -10,11 +10,11 @@ from etcd_component.plan.engine import replace_option
 from etcd_component.plan.machines import unreachable
 from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.checking import in_run
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of, stack_plan_of
-from tests.unit.recording import cluster, record, recorded
-from tests.unit.ssh_logins import LOGINS, as_logged_in, state_of
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.state.exported import state_after
+from tests.unit.helpers.state.ssh_logins import LOGINS, as_logged_in, state_of
 
 BACKUP = "etcd-1-backup-first"
 MODEL = cluster(3, backup=Backup())

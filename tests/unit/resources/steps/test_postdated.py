@@ -11,11 +11,11 @@ from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.plan.pki.wrong_clock import valid_on_nodes
 from etcd_component.preview.changes.summary import planned
 from tests.expiry import redated
-from tests.unit.checking import having_seen
-from tests.unit.exported import state_after
-from tests.unit.external_cas import after, refusal
-from tests.unit.plans import stack_plan_of
-from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.helpers.pki.external_cas import after, refusal
+from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, record, recorded
+from tests.unit.helpers.state.exported import state_after
 
 OWN = Authority()
 VALID, POSTDATED = (redated(OWN.pem, OWN.key, age=age, days=400) for age in (1, -2))

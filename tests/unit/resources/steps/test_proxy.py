@@ -4,8 +4,8 @@ import pytest
 
 from etcd_component import EtcdCluster
 from etcd_component.state.last_update import parse
-from tests.unit import recording
-from tests.unit.exported import export
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.state.exported import export
 from tests.unit.inventory.samples import PROXY, process
 from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model.resource_names import SERVICE_STEPS
-from tests.unit.recording import cluster, recorded
-from tests.unit.states import created, state
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.states import created, state
 
 PLAIN, PIGSTY = cluster(2), cluster(2, pigsty_paths=True)
 DROPPED = ("etcd-2-rollout", "etcd-2-pigsty-paths")

@@ -7,8 +7,8 @@ import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import state_after
-from tests.unit.recording import Recording, cluster, record, recorded
+from tests.unit.helpers.program.recording import Recording, cluster, record, recorded
+from tests.unit.helpers.state.exported import state_after
 
 LATEST = Restore(2, "latest", backup="latest")
 

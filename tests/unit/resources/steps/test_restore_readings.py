@@ -6,16 +6,16 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Restore
-from etcd_component.observe.restore_scopes import with_scopes
+from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.preview.changes.restore import replacement
 from etcd_component.resources.steps.restore_readings import transfer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import nodes
-from tests.unit import databases
-from tests.unit.exported import record_of, state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.etcd import databases
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import record_of, state_after
 
 
 @pytest.fixture

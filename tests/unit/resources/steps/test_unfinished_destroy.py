@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Instance, Restore, User
-from etcd_component.observe import logins
+from etcd_component.observe.connections import logins
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.members import removals
 from etcd_component.preview.removals import leaving
@@ -13,15 +13,15 @@ from etcd_component.resources.review import observation
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state.last_update import parse
-from tests.unit import destroying
-from tests.unit.checking import refused
-from tests.unit.destroying import THREE, created, only_nodes_left
-from tests.unit.exported import record_of, stack_of
-from tests.unit.models import with_instance
-from tests.unit.plans import plan_of, stack_plan_of
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, record, recorded
+from tests.unit.helpers.state import destroying
+from tests.unit.helpers.state.destroying import THREE, created, only_nodes_left
+from tests.unit.helpers.state.exported import record_of, stack_of
+from tests.unit.helpers.state.stored_by_0_2 import STATE as STATE_OF_0_2
 from tests.unit.preview.summaries import summary
-from tests.unit.recording import cluster, node, record, recorded
-from tests.unit.stored_by_0_2 import STATE as STATE_OF_0_2
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
 MOVED = with_instance(THREE, 1, node=node(NEW))

@@ -20,8 +20,17 @@ from etcd_component.shared.adoption.found import (
     Installed,
     Wanted,
 )
-from tests.unit.running import ACCESS, CA, CLUSTER_ID, OTHER_CA, declared, found, member, url
-from tests.unit.unsupported import NEXT_RELEASE
+from tests.unit.helpers.etcd.running import (
+    ACCESS,
+    CA,
+    CLUSTER_ID,
+    OTHER_CA,
+    declared,
+    found,
+    member,
+    url,
+)
+from tests.unit.helpers.model.unsupported import NEXT_RELEASE
 
 PLAIN = {"listens": ("http://10.0.0.1:2379",)}
 OFF = Access(False, is_listed=True)

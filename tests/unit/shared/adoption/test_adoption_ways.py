@@ -16,7 +16,7 @@ from etcd_component.shared.adoption import (
 )
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.advised_ways import pattern_of
-from tests.unit.source_code import PACKAGE, called
+from tests.unit.helpers.source_code import PACKAGE, called
 
 WAYS = [
     way

@@ -8,7 +8,7 @@ from etcd_component.shared.members.gate import LAG, choose_healthy, decide
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 from tests.unit.shared.members.views import STATUS, cluster_view, member, observed
 
 OTHERS = [observed(member(number)) for number in (2, 3, 5, 6)]

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.shared.patroni.parser import scopes
 from etcd_component.shared.patroni.scope import client_prefix, slot_name
-from tests.unit.moving import keys
+from tests.unit.helpers.clients.moving import keys
 
 
 @pytest.mark.parametrize("prefix", ["/main/", "/service/main/", "/a/b/members/", "/a/15/"])

@@ -7,8 +7,8 @@ import pytest
 from etcd_component.etcd_api.errors import Passing, PermissionDenied
 from etcd_component.shared.patroni.reader import read
 from etcd_component.shared.patroni.renewal import renewed
-from tests.unit.moving import MAIN, keys
-from tests.unit.patroni_store import Store
+from tests.unit.helpers.clients.moving import MAIN, keys
+from tests.unit.shared.patroni.patroni_store import Store
 
 
 def crowd(pattern, count=12000):

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.database_file import Damaged
-from tests.unit.databases import PAGE, database, leaf, snapshot
+from tests.unit.helpers.etcd.databases import PAGE, database, leaf, snapshot
 
 DAMAGED = {
     "it is empty": b"",

@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.shared.restore.patroni_keys import changes, proven, read, scopes
-from tests.unit import databases
+from tests.unit.helpers.etcd import databases
 
 MEMBER = '{"conn_url": "postgres://db/postgres", "state": "running"}'
 LASTING = {

@@ -12,7 +12,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Attempt, DefragSituation, Rule, Update
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 
 MIB, NOW = 1024**2, 1_800_000_000
 RULE = Rule(50, 100 * MIB, "", "UTC", compact=False)

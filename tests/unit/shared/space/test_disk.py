@@ -17,7 +17,7 @@ from etcd_component.shared.space.disk import (
     floor,
     make_room_for_backups,
 )
-from tests.unit.disks import DEFAULT, GIB, MIB, disk
+from tests.unit.helpers.nodes.disks import DEFAULT, GIB, MIB, disk
 
 
 def test_a_large_disk_keeps_room_for_the_log_the_quota_and_a_defragmentation():

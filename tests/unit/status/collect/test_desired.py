@@ -19,7 +19,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.results import ExitStatus
-from tests.unit.recording import PASSWORD, PRIVATE_KEY, cluster
+from tests.unit.helpers.program.recording import PASSWORD, PRIVATE_KEY, cluster
 from tests.unit.status.observations import (
     BASTION,
     exported,

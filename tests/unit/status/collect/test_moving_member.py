@@ -7,8 +7,8 @@ import pytest
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect import desired
-from tests.unit.half_done import begun, exported, interrupted_exports
-from tests.unit.operations import CREATED, EDITS
+from tests.unit.helpers.state.half_done import begun, exported, interrupted_exports
+from tests.unit.helpers.state.operations import CREATED, EDITS
 
 
 @pytest.fixture(scope="module")

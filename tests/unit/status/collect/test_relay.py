@@ -10,7 +10,7 @@ from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.status import survey
 from etcd_component.status.collect import members, relay
-from tests.unit.local_shell import NODE, with_start_file
+from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
 
 
 def test_bytes_pass_unchanged_after_the_output_of_start_files(monkeypatch):

@@ -6,7 +6,7 @@ from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import parse
 from etcd_component.status.collect import signs_of_life
 from etcd_component.status.collect.signs_of_life import of_machine
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported
 
 

@@ -7,8 +7,8 @@ import pytest
 
 from etcd_component.agent.report import stored_scopes as agent
 from etcd_component.status.collect import nodes, stored_scopes
-from tests.unit.databases import database
-from tests.unit.moving import keys
+from tests.unit.helpers.clients.moving import keys
+from tests.unit.helpers.etcd.databases import database
 from tests.unit.status.observations import with_facts
 
 

@@ -11,7 +11,7 @@ from etcd_component import model
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import access, desired
 from etcd_component.status.results import Observation
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import (
     exported,
     healthy,

@@ -6,7 +6,7 @@ from etcd_component.advice.remedy import UP, Action
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
 from etcd_component.status.results import ExitStatus
-from tests.unit.disks import GIB, MIB, disk
+from tests.unit.helpers.nodes.disks import GIB, MIB, disk
 from tests.unit.status.observations import (
     members,
     plain_certificates,

@@ -9,7 +9,7 @@ from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.status.findings.finders import FINDERS, FinderStage
 from etcd_component.status.findings.unfinished import UNFINISHED
 from etcd_component.status.results import Finding, RemedyKind
-from tests.unit.source_code import PACKAGE, called, imports, sources
+from tests.unit.helpers.source_code import PACKAGE, called, imports, sources
 
 
 def trees(*folders):

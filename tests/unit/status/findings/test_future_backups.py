@@ -17,7 +17,7 @@ from etcd_component.status.findings.future_backups import future_findings
 from etcd_component.status.output import formats
 from etcd_component.status.results import ClusterView
 from etcd_component.status.triage import fix
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import (
     DAY,
     NOW,

@@ -9,7 +9,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.access import UsersAndRoles
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported, healthy, plain_certificates, with_facts
 
 __all__ = ["plain_certificates"]

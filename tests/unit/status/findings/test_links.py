@@ -15,7 +15,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
-from tests.unit.plans import stack_plan_of
+from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
 from tests.unit.status.observations import during, plain_certificates, with_facts, with_status
 

@@ -16,7 +16,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import (
     exported,
     facts,

@@ -18,7 +18,7 @@ from etcd_component.shared.diagnosis.machine_readings import (
 from etcd_component.shared.diagnosis.readings import Readings, Unknown
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import RemedyKind
-from tests.unit.disks import GIB, MIB, disk
+from tests.unit.helpers.nodes.disks import GIB, MIB, disk
 from tests.unit.status.observations import members, plain_certificates, with_facts, with_status
 from tests.unit.status.reports import keys
 

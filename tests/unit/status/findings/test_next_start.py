@@ -13,8 +13,8 @@ from etcd_component.shared.members.next_start import (
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.triage import fix
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
-from tests.unit.recording import cluster
 from tests.unit.status.observations import (
     exported,
     healthy,

@@ -10,7 +10,7 @@ from etcd_component.status import survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import members
 from etcd_component.status.output import formats
-from tests.unit.observed import answering
+from tests.unit.helpers.etcd.observed import answering
 from tests.unit.status.observations import plain_certificates, with_facts, with_status
 from tests.unit.status.reports import findings
 

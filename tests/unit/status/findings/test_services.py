@@ -5,7 +5,7 @@ import pytest
 from etcd_component.model.resource_names import SERVICE_STEPS
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.collect import desired
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported, healthy, plain_certificates, three, with_facts
 from tests.unit.status.reports import REPAIR, edits, findings
 

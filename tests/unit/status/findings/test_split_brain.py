@@ -13,7 +13,7 @@ from etcd_component.status.collect import members
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
-from tests.unit.plans import plan_with
+from tests.unit.helpers.plan.plans import plan_with
 from tests.unit.status.observations import plain_certificates, with_facts, with_status
 from tests.unit.status.reports import findings
 

@@ -13,8 +13,8 @@ from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.results import Observation
 from etcd_component.status.triage import fix
-from tests.unit.destroying import layers
-from tests.unit.recording import PASSWORD, cluster, record
+from tests.unit.helpers.program.recording import PASSWORD, cluster, record
+from tests.unit.helpers.state.destroying import layers
 from tests.unit.status.observations import (
     NO_LEADER,
     booted,

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
-from tests.unit.recording import cluster
+from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import (
     exported,
     healthy,

@@ -18,7 +18,7 @@ from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output import formats
 from etcd_component.status.results import ExitStatus, Report
-from tests.unit.recording import PASSWORD, cluster
+from tests.unit.helpers.program.recording import PASSWORD, cluster
 from tests.unit.status.observations import (
     exported,
     healthy,

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
-from tests.unit.hostile_text import HOSTILE
+from tests.unit.helpers.nodes.hostile_text import HOSTILE
 from tests.unit.status.observations import plain_certificates, with_facts, with_status
 
 __all__ = ["plain_certificates"]

@@ -10,9 +10,9 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import renewals
 from etcd_component.status.output.primaries import compared, destroyed, protection, uncompared
-from tests.unit.exported import state_after
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 
 
 def scope(leader="a", name="main", **fields):

@@ -8,10 +8,10 @@ from etcd_component.model import Restore
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
 from etcd_component.status.output.update_summary import done
-from tests.unit.exported import state_after
-from tests.unit.models import with_instance
-from tests.unit.plans import plan_of
-from tests.unit.recording import cluster, recorded
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.recording import cluster, recorded
+from tests.unit.helpers.state.exported import state_after
 
 
 def ran(step, *numbers, **result):

@@ -8,8 +8,8 @@ from etcd_component.advice.remedy import UP
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.output import formats
+from tests.unit.helpers.model.zoned import zoned
 from tests.unit.status.observations import exported, healthy, plain_certificates, with_status
-from tests.unit.zoned import zoned
 
 __all__ = ["plain_certificates"]
 

@@ -22,7 +22,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
-from tests.unit.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE
 from tests.unit.status.observations import (
     NO_LEADER,
     NOW,

@@ -1,0 +1,1 @@
+"""What an adopted member had before: its files, its unit, or another stack."""

@@ -1,0 +1,167 @@
+"""Exchanging the former unit of an adopted member for ours, and back, on the same data.
+
+Whichever action is the last before a power failure, the next boot starts one etcd at most:
+
+- If both units have one name, systemd runs one process, and the drop-in decides which.
+- If not, the former unit starts only while our unit file does not exist.
+
+Ours cannot bootstrap a cluster at any time. The former one could, so it is never given an empty
+data directory. Both functions may be run again.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.member.adopted import former_files
+from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import config_file
+from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.process import shutdown
+from etcd_component.agent.member.units import boot_drop_in, unit_pin
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import dependents, mounts, systemd
+from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHING
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.machine.dependent_units import BINDS_TO
+from etcd_component.shared.machine.service import SERVICE_USER
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.shared.adoption.adoption_record import NodeAdoption
+    from etcd_component.shared.machine.paths import Paths
+
+
+def runs_ours(paths: Paths) -> bool:
+    """Whether the unit's process reads our configuration, or the relay's copy of it."""
+    pid = systemd.known(paths.unit).main_pid
+    words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
+    is_our_program = words[0] == str(paths.current / "bin" / "etcd")
+    return is_our_program or f"--config-file={paths.configuration}" in words
+
+
+def runs_former(paths: Paths, record: NodeAdoption) -> bool:
+    """Whether the former etcd is running and ready."""
+    return systemd.is_active(record.unit) and not (record.unit == paths.unit and runs_ours(paths))
+
+
+def install_ours(instance: Instance, record: NodeAdoption) -> None:
+    """Make the next start ours. The former etcd keeps running. Raises Refusal."""
+    paths = instance.paths
+    doing(f"installing {paths.unit}")
+    markers.note_adoption(paths, record.at(SWITCHING))
+    state = node_state.read(paths)
+    config_file.write_joined(instance, state)
+    config_file.compose(paths)
+    wal.note_identity(paths, state, instance.data)
+    unit_pin.write(paths, record.unit)
+    files.atomic_write(paths.unit_file, files.read_text(paths.staged_unit))
+    boot_drop_in.write(paths)
+    note_as_put(paths, "config", (paths.settings, paths.unit_file))
+    systemd.require("daemon-reload")
+    systemd.enable(paths.unit)
+
+
+def start_ours(instance: Instance, record: NodeAdoption) -> None:
+    """Stop the former etcd and start ours, without waiting for it. Raises Refusal.
+
+    The data is given to our user.
+    """
+    paths = instance.paths
+    doing(f"starting {paths.unit} in place of the former etcd")
+    if runs_ours(paths) and systemd.is_active(paths.unit):
+        data_directory.prepare(instance)
+    elif _is_one_restart(paths, record):
+        data_directory.prepare(instance)
+        shutdown.begin("restart", paths.unit, instance.data)
+    else:
+        _stop(record.unit, instance)
+        data_directory.prepare(instance)
+        systemd.restart_without_waiting(paths.unit)
+    unit_pin.disable_blocked(paths)
+
+
+def put_back(instance: Instance, record: NodeAdoption) -> None:
+    """Start the former etcd in place of ours, without waiting for it. Raises Refusal."""
+    paths = instance.paths
+    require_data(instance, node_state.read(paths))
+    doing(f"putting the member back under {record.unit}")
+    markers.note_adoption(paths, record.at(RETURNING))
+    is_former = runs_former(paths, record)
+    if record.unit != paths.unit or not (is_former or _is_one_restart(paths, record)):
+        _stop(paths.unit, instance)
+    if record.user != SERVICE_USER:
+        user, group, _ = record.owners[str(instance.real)]
+        files.chown_tree(instance.real / "member", user, group)
+    former_files.restore_owner(record, instance.real)
+    _restore_unit(paths, record)
+    if not is_former:
+        shutdown.begin("restart", record.unit, instance.data)
+    markers.forget_membership(paths)
+    markers.forget_identity(paths)
+    markers.forget_start(paths)
+    files.remove(paths.etc / "as-put.config")
+    config_file.compose(paths)
+    markers.note_adoption(paths, record.at(CLAIMED))
+
+
+def require_data(instance: Instance, state: NodeState) -> None:
+    """Raises Refusal if the former unit would start without the member's data."""
+    if missing := mounts.missing_for_data(instance.data):
+        refuse(str(missing))
+    if not instance.holds_member or state.has_left:
+        refuse(
+            Text(
+                "{data} holds no member of the cluster, so the former unit is not started: it"
+                " could bootstrap a new cluster. {fix}",
+                data=instance.data,
+                fix=Remedy(
+                    "Mount the data, or raise {rejoin} on its {host} and run {up}",
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE),
+                    up=UP,
+                ),
+            )
+        )
+
+
+def require_no_other_stop(paths: Paths, record: NodeAdoption, denial: str) -> None:
+    """Raises Refusal if an exchange of the units would stop a unit of somebody else."""
+    if not _is_one_restart(paths, record):
+        for unit in sorted({paths.unit, record.unit}):
+            dependents.require_none(unit, denial, BINDS_TO)
+
+
+def _restore_unit(paths: Paths, record: NodeAdoption) -> None:
+    is_renamed = record.unit != paths.unit
+    if is_renamed and record.was_enabled:
+        systemd.systemctl("enable", "-q", "--no-reload", record.unit)
+    if files.is_ours(paths.unit_file) and (is_renamed or not record.was_enabled):
+        systemd.require("disable", "-q", "--no-reload", paths.unit)
+    former_files.restore(paths, record)
+    # The former unit file is elsewhere: it has another name, or it belongs to a package.
+    if files.is_ours(paths.unit_file):
+        files.remove(paths.unit_file)
+    boot_drop_in.remove(paths)
+    unit_pin.remove(paths)
+    systemd.require("daemon-reload")
+    if not is_renamed and record.was_enabled:
+        # The link that starts it at boot may lead to the file that was just deleted.
+        systemd.systemctl("enable", "-q", "--force", "--no-reload", record.unit)
+    systemd.systemctl("reset-failed", *{paths.unit, record.unit})
+
+
+def _is_one_restart(paths: Paths, record: NodeAdoption) -> bool:
+    """Whether one job of systemd does the exchange, which it finishes even if this run dies."""
+    return record.unit == paths.unit and record.user == SERVICE_USER
+
+
+def _stop(unit: str, instance: Instance) -> None:
+    if systemd.known(unit).main_pid:
+        shutdown.begin("stop", unit, instance.data)
+    systemd.stop(unit)

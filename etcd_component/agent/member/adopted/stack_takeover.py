@@ -1,0 +1,91 @@
+"""Passing an installed member from the stack that claimed it to one that adopts it.
+
+The adopting stack counts rejoins, repairs and restores anew. A higher number of the former stack
+on the node would make it skip one of them as done.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.data import data_owner
+from etcd_component.agent.runtime import claim_file, markers, restore_progress
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.restore.kept_data import replaced_by_restore
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.runtime.options import NodeOptions
+    from etcd_component.shared.machine.paths import Paths
+
+
+def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
+    """Raises Refusal if the member was adopted from this stack, which must not take it back."""
+    is_former = owner in state.superseded
+    if is_former and claim_file.held(paths).owner != owner:
+        refuse(
+            f"another stack has adopted cluster {paths.cluster} from this one; no changes were"
+            " made. Use that stack, or adopt the cluster with a new one"
+        )
+
+
+def take_over(
+    paths: Paths, state: NodeState, claim: claim_file.Claim, options: NodeOptions
+) -> None:
+    """Claim the member and its data for another stack. Raises Refusal.
+
+    The counters become those of the inventory, so the adoption itself causes no rejoin or repair.
+    """
+    former = claim_file.held(paths).owner
+    if former != claim.owner:
+        # A stack that was lost before it had finished is not one to return to.
+        if not state.is_taken_over:
+            markers.begin_takeover(paths)
+        markers.note_superseded(paths, dict.fromkeys([*state.superseded, *former.split()]))
+        say(f"{claim.name}: taken over from {f'stack {former}' if former else 'no stack'}")
+    # The claim first: the former stack must not act on the new counters.
+    files.atomic_write(paths.claim, str(claim))
+    if state.is_taken_over or former != claim.owner:
+        markers.forget_files_of_stack(paths)
+        if options.rejoin:
+            markers.note_rejoin_done(paths, options.rejoin)
+        if options.repair:
+            markers.note_repair_done(paths, options.repair)
+    _mark_data(paths, state)
+
+
+def give_back(paths: Paths, state: NodeState) -> None:
+    """Undo `take_over`. etcd keeps running, with the files that it has now. Raises Refusal."""
+    if not state.is_taken_over:
+        return
+    if state.former_stack is None:
+        refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
+    markers.put_back_files_of_stack(paths, state.former_stack)
+    _mark_data(paths, state)
+    markers.end_takeover(paths)
+    say(f"{claim_file.held(paths).name}: keeps running, and is given back to its former stack")
+
+
+def _mark_data(paths: Paths, state: NodeState) -> None:
+    instance = Instance.find(paths)
+    if instance and state.has_joined:
+        data_owner.write(instance)
+
+
+def finish(paths: Paths, state: NodeState) -> None:
+    """Forget the former stack's restores; the data that they replaced is kept as of restore 0.
+
+    Until now, the fence needs their number in case the member is given back.
+    """
+    if not state.is_taken_over:
+        return
+    for path in sorted(Instance.load(paths).real.iterdir()):
+        if restore_progress.is_scratch(path.name, state):
+            files.discard(path)
+        elif number := replaced_by_restore(path.name):
+            name = path.name.replace(restore_progress.label(number), restore_progress.label(0))
+            files.move(path, path.with_name(name))
+    markers.forget_restores(paths)
+    markers.end_takeover(paths)

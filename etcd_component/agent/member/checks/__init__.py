@@ -1,0 +1,1 @@
+"""The checks that a member could start again, and that it agrees with its peers."""

@@ -1,0 +1,92 @@
+"""The check that a running member could start again, for the status and before each restart."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.checks import data_check, installation_check
+from etcd_component.agent.member.installation import software
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.paths import VERSIONS
+from etcd_component.shared.members import next_start as rules
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.shared.members.next_start import StartObstacle
+
+_PAUSES = (0, 0.2, 0.4)
+"""Seconds before each look. etcd purges its WAL and replaces its database in a moment."""
+
+
+def look(instance: Instance, version: str = "") -> list[StartObstacle]:
+    """The obstacles to a start with this version, or the linked one; none unless it serves."""
+    paths = instance.paths
+    pid = _serving(paths.unit)
+    if not pid:
+        return []
+    program = (VERSIONS / version if version else paths.current) / "bin" / "etcd"
+    return [
+        *_lasting(instance, paths.unit, pid, version),
+        *installation_check.look(instance, pid, program),
+    ]
+
+
+def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
+    """The same for a status. Until an adoption's switch, our unit's name may be another tool's."""
+    return () if state.awaits_switch else tuple(look(instance))
+
+
+def in_data(instance: Instance, unit: str = "", version: str = "") -> list[StartObstacle]:
+    """Those in its data. `unit` runs the member, if not its own one."""
+    unit = unit or instance.paths.unit
+    pid = _serving(unit)
+    return _lasting(instance, unit, pid, version) if pid else []
+
+
+def lost_database(unit: str, data: Path) -> Path | None:
+    """The link in /proc to a database that only the unit's process still has; None without one."""
+    pid = _serving(unit)
+    return data_check.lost_database(data.resolve(), pid) if pid else None
+
+
+def _lasting(instance: Instance, unit: str, pid: int, version: str) -> list[StartObstacle]:
+    version = version or software.linked_version(instance.paths)
+    found: list[StartObstacle] | None = None
+    for pause in _PAUSES:
+        time.sleep(pause)
+        # etcd may purge a file between the listing and the reading.
+        with contextlib.suppress(FileNotFoundError):
+            seen = data_check.look(instance.data / "member", pid, version)
+            found = [each for each in seen if found is None or each in found]
+            if not found:
+                break
+    return found if found and _serving(unit) == pid else []
+
+
+def _serving(unit: str) -> int:
+    """The ID of the unit's process; 0 unless that is ready."""
+    state = systemd.show(unit)
+    return state.main_pid if state.is_active else 0
+
+
+def advice(instance: Instance, obstacles: Sequence[StartObstacle]) -> str:
+    """What to do first about these obstacles."""
+    return rules.advice(instance.name, obstacles, has_backups=_has_backups(instance))
+
+
+def require_none(instance: Instance, obstacles: Sequence[StartObstacle]) -> None:
+    """Raises Refusal if there are obstacles."""
+    if obstacles:
+        refuse(rules.objection(instance.name, obstacles, has_backups=_has_backups(instance)))
+
+
+def _has_backups(instance: Instance) -> bool:
+    return files.has_content(instance.paths.backup_settings)

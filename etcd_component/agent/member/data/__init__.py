@@ -1,0 +1,1 @@
+"""The member's data: its directory, its owner, and the room in its database."""

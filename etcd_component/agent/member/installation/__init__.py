@@ -1,0 +1,1 @@
+"""The member's installed files: etcd's programs and configuration, and their checksums."""

@@ -1,0 +1,97 @@
+"""Telling etcd-node's files from others in the same directory, and removing them."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pwd
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.installation import drift
+from etcd_component.agent.member.installation.software import PROGRAMS
+from etcd_component.agent.runtime import markers
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.shared.machine.paths import Paths
+
+_SHOWN = 5
+_VERSION = r"\d+\.\d+\.\d+"
+
+
+def new_pki_directory(paths: Paths) -> Path:
+    """Create a private directory for certificates, with a name that no person would choose."""
+    directory = paths.etc / f"pki-{os.urandom(8).hex()}"
+    files.make_directory(directory, files.PRIVATE)
+    return directory
+
+
+def pki_directories(paths: Paths) -> list[Path]:
+    """The directories with the current certificates, and with those of killed runs."""
+    found, linked = files.matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
+    # Up to release 0.5 the names were as short as `pki-backup`, so only the link identifies one.
+    return [*found, paths.etc / linked] if re.fullmatch(r"pki-(\w{6}|\w{8})", linked) else found
+
+
+def snapshots(paths: Paths, suffix: str = "") -> list[Path]:
+    """The snapshots from before upgrades and adoptions; with `.part`, the incomplete ones."""
+    name = rf"before-(adoption|{_VERSION}-from-{_VERSION})\.db"
+    return files.matching(paths.snapshots, name + re.escape(suffix))
+
+
+def remove_configuration(paths: Paths) -> None:
+    """Remove etcd-node's files from a cluster's directory in /etc, except the claim."""
+    for path in (*pki_directories(paths), paths.pki):
+        files.remove_tree(path)
+    files.remove(*paths.member_files, *drift.all_notes(paths), paths.made_parent, paths.staged_unit)
+
+
+def remove_uploads(name: str, address: str) -> None:
+    """Delete an instance's uploaded archives and snapshots that were never used."""
+    label = re.escape(f"{name}-{address}")
+    # A longer number in the place of the rejoin counter is rather the date of somebody's copy.
+    counters = r"(-\d{1,3})?(-repair-\d+)?(-restore-\d+)?"
+    # Root may have no access to a home on NFS, which must not stop the removal.
+    with contextlib.suppress(OSError, KeyError, ValueError):
+        home = Path(pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0)).pw_dir)
+        files.remove(*files.matching(home, rf"etcd-{_VERSION}-{label}{counters}\.tar\.gz"))
+        files.remove(*files.matching(home / ".etcd-node", rf"{label}-restore-\d+\.db"))
+
+
+def remove_claim(paths: Paths) -> None:
+    """Remove the claim. This comes last, so that an interrupted run can be repeated."""
+    markers.forget_adoption(paths)
+    files.remove(paths.claim)
+    files.remove_if_empty(paths.etc, CONFIGURATIONS)
+
+
+def remove_snapshots(paths: Paths) -> None:
+    """Remove the snapshots that were taken before upgrades."""
+    files.remove(*snapshots(paths), *snapshots(paths, ".part"))
+    files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
+
+
+def remove_programs() -> None:
+    """Remove all installed and linked versions of etcd."""
+    files.discard_temporary(VERSIONS, ".new-")
+    for path in files.matching(VERSIONS, f"{_VERSION}|package|preinstalled"):
+        if path.is_symlink():
+            files.remove(path)
+        else:
+            files.remove(*(path / "bin" / name for name in PROGRAMS))
+            files.remove_if_empty(path / "bin", path)
+    files.remove_if_empty(VERSIONS, SOFTWARE)
+
+
+def kept_files(directories: Iterable[Path]) -> str:
+    """A sentence about the files that remain in these directories; empty if there are none."""
+    names = [str(path) for directory in directories for path in sorted(files.walk(directory))]
+    if not names:
+        return ""
+    more = f" and {len(names) - _SHOWN} more" if len(names) > _SHOWN else ""
+    return f" Other files were kept: {', '.join(names[:_SHOWN])}{more}."

@@ -1,0 +1,135 @@
+"""Runs a member for a moment so that root on its machine can act as etcd's root.
+
+The member stays in its cluster with authentication on. But it serves clients only on a port of the
+loopback interface, and accepts only tokens that are signed with a key of this run. systemd ends
+that when the run ends, in whatever way, and starts the member's own unit again.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import hmac
+import json
+import os
+import re
+import secrets
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.process import shutdown
+from etcd_component.agent.member.process.scratch_etcd import LOOPBACK, free_ports
+from etcd_component.agent.system import dependents, systemd
+from etcd_component.etcd_api.connection import Connection, client_context
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.dependent_units import BINDS_TO
+from etcd_component.shared.machine.service import ALONE, SERVICE_USER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.runtime.instance import Instance
+
+_RUN = Path("/run")
+_ANY_REVISION = 1 << 52
+"""etcd refuses a token from before the last change of a user."""
+_UNIT = """\
+# Written by etcd-node. It deletes itself.
+[Unit]
+Description=etcd {name}, without clients while root's password is reset
+Conflicts={unit}
+After={unit}
+CollectMode=inactive-or-failed
+
+[Service]
+User={user}
+Group={user}
+UMask=0077
+NoNewPrivileges=yes
+LimitNOFILE=65536
+UnsetEnvironment=HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
+RuntimeDirectory={directory.name}
+RuntimeDirectoryMode=0700
+# A stop by Conflicts= would include the units that depend on the member's.
+ExecStartPre=+systemctl stop {alone} {unit}
+ExecStart={current}/bin/etcd --config-file={directory}/etcd.yaml
+# The unit fails as soon as etcd-node has ended.
+ExecStartPost=tail --pid={pid} --sleep-interval=0.1 --follow /dev/null
+ExecStartPost=false
+TimeoutStartSec={seconds}
+ExecStopPost=-+systemctl start --no-block {unit}
+ExecStopPost=-+rm -f {file}
+"""
+
+
+@dataclass(frozen=True)
+class PrivateMember:
+    """The member while it runs like this. It may not be ready yet."""
+
+    unit: str
+    connection: Connection
+    token: str = field(repr=False)
+    """Root's."""
+
+
+@contextlib.contextmanager
+def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
+    """Restart the member, for `seconds` at most; then its own unit starts. Raises Refusal.
+
+    A leader hands over by itself when it stops.
+    """
+    paths, key, (port,) = instance.paths, secrets.token_hex(32), free_ports(1)
+    directory, url = _RUN / f"etcd-reset-{paths.cluster}", f"https://{LOOPBACK}:{port}"
+    unit = f"{paths.unit.removesuffix('.service')}_reset.service"
+    file = _RUN / "systemd" / "system" / unit
+    context = client_context(*(paths.pki / name for name in ("ca.crt", "server.crt", "server.key")))
+    # A certificate that an adoption has kept may lack the loopback address.
+    context.check_hostname = False
+    text = _UNIT.format(
+        name=instance.name,
+        unit=paths.unit,
+        alone=ALONE,
+        user=SERVICE_USER,
+        directory=directory,
+        current=paths.current,
+        pid=os.getpid(),
+        seconds=int(seconds),
+        file=file,
+    )
+    # systemd gives the directory to etcd's user.
+    with files.scratch_directory(directory):
+        settings = configuration(files.read_text(paths.configuration), url, directory / "key")
+        files.atomic_write(directory / "etcd.yaml", settings, 0o600)
+        files.atomic_write(directory / "key", key, 0o600)
+        try:
+            files.atomic_write(file, text)
+            systemd.require("daemon-reload")
+            dependents.announce(paths.unit, BINDS_TO)
+            systemd.require("start", "--no-block", ALONE, unit)
+            yield PrivateMember(unit, Connection(url, context), root_token(key, seconds))
+        finally:
+            if systemd.show(unit).main_pid:
+                shutdown.begin("stop", unit, instance.data)
+            systemd.systemctl("stop", ALONE, unit)
+            systemd.require("start", "--no-block", paths.unit)
+            files.remove(file)
+
+
+def configuration(text: str, url: str, key: Path) -> str:
+    """The configuration file with another client listener, and another kind of token."""
+    others = re.sub(r"(?m)^(listen-client-urls|auth-token):.*\n", "", text)
+    return f"listen-client-urls: {url}\nauth-token: jwt,priv-key={key},sign-method=HS256\n{others}"
+
+
+def root_token(key: str, seconds: float) -> str:
+    """A JSON Web Token with the claims that etcd reads (`server/auth/jwt.go`)."""
+
+    def encoded(content: bytes) -> str:
+        return base64.urlsafe_b64encode(content).decode().rstrip("=")
+
+    claims = {"username": "root", "revision": _ANY_REVISION, "exp": int(time.time() + seconds)}
+    parts = ({"alg": "HS256", "typ": "JWT"}, claims)
+    signed = ".".join(encoded(json.dumps(part).encode()) for part in parts)
+    return f"{signed}.{encoded(hmac.digest(key.encode(), signed.encode(), 'sha256'))}"

@@ -1,0 +1,247 @@
+"""The start of etcd: recording its inputs, and preventing unsafe starts."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.member.installation.config_file import compose, is_final
+from etcd_component.agent.member.units import user_namespaces
+from etcd_component.agent.runtime import markers, node_state, required_disks
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, complain, refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.values.parsing import value_in
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
+
+# The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
+
+_BOOTSTRAP_SECONDS = 660
+"""Seconds after which a `join` has certainly ended, even if its process ID is in use again."""
+
+
+def fingerprint(paths: Paths) -> str:
+    """A checksum of the files that take effect at a restart, except the version.
+
+    Settings, unit, CA bundle, and the keys that sign tokens, if any.
+    """
+    parts = (paths.settings, paths.unit_file, paths.pki / "ca.crt", paths.pki / "token.pub")
+    content = b"".join(part.read_bytes() for part in parts if part.exists())
+    return hashlib.sha256(content).hexdigest()[:12]
+
+
+def start_inputs(paths: Paths) -> str:
+    """The fingerprint and the version that a start would use now, on one line."""
+    return f"{fingerprint(paths)} {files.link_target(paths.current)}"
+
+
+def is_up_to_date(paths: Paths, state: NodeState) -> bool:
+    """Whether a restart would change nothing."""
+    unit = systemd.show(paths.unit)
+    return (
+        unit.is_active
+        and state.started_with.rstrip("\n") == start_inputs(paths)
+        and _runs_the_program(paths, unit.main_pid)
+    )
+
+
+def _runs_the_program(paths: Paths, pid: int) -> bool:
+    """Whether the process runs the current program file, which may have been replaced."""
+    running, desired = Path(f"/proc/{pid}/exe"), paths.current / "bin" / "etcd"
+    try:
+        if running.samefile(desired):
+            return True
+    except OSError:
+        return False
+    return files.sha256_of(running) == files.sha256_of(desired)
+
+
+# ---- before each start
+
+
+def stamp(run: Run) -> None:
+    """Record what etcd is started with, and prevent unsafe starts. Called by the unit."""
+    paths = run.paths
+    _await_disks(paths)
+    try:
+        instance = Instance.load(paths)
+        # This comes first: the unit ignores errors of this command, and a full disk causes one
+        # soon.
+        _withdraw_bootstrap(instance)
+    finally:
+        # Remove the record of the last start, in case the new one cannot be written.
+        markers.forget_start(paths)
+    try:
+        user_namespaces.adapt_unit(paths)
+        # What an interrupted defragmentation has left is as large as the database, and etcd 3.7.3
+        # no longer deletes it: https://github.com/etcd-io/etcd/pull/22341
+        files.remove(*files.matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
+    except (Refusal, OSError) as error:
+        # The checks below must run in any case.
+        complain(str(error))
+    state = node_state.read(paths)
+    if state.has_joined and not instance.holds_member:
+        say(
+            f"{instance.data} no longer contains the member. etcd is not started without its data,"
+            " because the cluster could lose writes; run `pulumi up` to see the fix"
+        )
+    elif wal.data_of_another(state, instance.data):
+        say(
+            f"the data in {instance.data}/member belongs to another member of this cluster, so"
+            " etcd is not started with it"
+        )
+        systemd.stop_without_waiting(paths.unit)
+    elif state.has_joined and not (instance.data / "member" / "snap" / "db").exists():
+        # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
+        # written.
+        say(
+            f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
+            " would rebuild it from its WAL, which may lack entries"
+        )
+        systemd.stop_without_waiting(paths.unit)
+    elif state.is_stopped_for_restore and not systemd.show(paths.unit).enabled:
+        # A unit that wants or requires this one starts it although it is disabled.
+        say("etcd stays stopped until the restore is finished or given up; run `pulumi up`")
+        systemd.stop_without_waiting(paths.unit)
+    elif instance.holds_member:
+        from etcd_component.agent.fence import check
+
+        check.before_start(instance)
+    edited = "" if is_final(paths, node_state.read(paths)) else "with another etcd.yaml\n"
+    markers.note_start(paths, f"{start_inputs(paths)}\n{edited}")
+
+
+def _await_disks(paths: Paths) -> None:
+    """Hold the start back for as long as a disk is missing.
+
+    The unit's `RequiresMountsFor` does not follow links, and a boot does not wait for a disk with
+    `nofail`. Unlike a stop of the unit, waiting lets etcd start by itself when the disk comes late.
+    """
+    reported = None
+    while missing := required_disks.missing(paths):
+        if missing != reported:
+            say("etcd is not started yet: " + str(missing))
+            reported = missing
+        time.sleep(1)
+
+
+def _withdraw_bootstrap(instance: Instance) -> None:
+    """Prevent etcd from bootstrapping a cluster, unless the join step is running.
+
+    If a person or a boot starts the unit later, etcd gets a configuration with which it refuses to
+    start without data.
+    """
+    paths = instance.paths
+    configured = value_in(files.read_text(paths.configuration), "initial-cluster-state")
+    # Read the permit after the configuration: a running `join` writes them in the other order.
+    if configured != "new" or instance.holds_member or bootstrap_is_allowed(node_state.read(paths)):
+        return
+    try:
+        markers.forget_membership(paths)
+        compose(paths)
+    except (Refusal, OSError) as error:
+        # On a full or read-only disk, the configuration for bootstrapping would remain.
+        complain(str(error))
+        systemd.stop_without_waiting(paths.unit)
+    say(
+        f"{instance.name} has no data, and only `pulumi up` may let it bootstrap cluster"
+        f" {paths.cluster}. etcd is not started; run `pulumi up` to join it"
+    )
+
+
+def bootstrap_is_allowed(state: NodeState) -> bool:
+    """Whether a process that allowed bootstrapping is still running."""
+    permit = state.bootstrap_permit
+    if permit is None:
+        return False
+    try:
+        os.kill(permit.pid, 0)
+    except OSError:
+        return False
+    return time.time() - permit.since < _BOOTSTRAP_SECONDS
+
+
+# ---- starting
+
+
+def require_joined(instance: Instance, state: NodeState) -> None:
+    """Raises Refusal if the instance has left or never joined: it would become a new member."""
+    # This also covers an interrupted `leave`.
+    if state.has_left:
+        refuse(
+            Text(
+                "{name} has left its cluster; etcd was not started. {fix}",
+                name=instance.name,
+                fix=Remedy(
+                    "To let it join again, raise {rejoin} on its {host} and run {up}; to remove"
+                    " it, delete its {line}",
+                    rejoin=Edit("etcd_rejoin", EditKind.RAISE, instance.name),
+                    up=UP,
+                ),
+            )
+        )
+    if not state.has_joined:
+        refuse(
+            Text(
+                "{name} has not joined cluster {cluster}; etcd was not started. {fix}",
+                name=instance.name,
+                cluster=instance.cluster,
+                fix=Remedy(
+                    "Raise {repair} on its {host} and run {up}",
+                    repair=Edit("etcd_repair", EditKind.RAISE, instance.name),
+                    up=UP,
+                ),
+            )
+        )
+
+
+def repair_is_requested(state: NodeState, options: NodeOptions) -> bool:
+    """Whether etcd_repair was raised since the last repair."""
+    return options.repair > state.repair_done
+
+
+def _awaits_other_data(state: NodeState, options: NodeOptions) -> bool:
+    return options.rejoin > state.rejoin_done or not state.is_past_restore(options.restored)
+
+
+def restart_if_down(
+    instance: Instance, state: NodeState, options: PeerOptions | None = None
+) -> None:
+    """Restart a member that is down, so that it uses its new files at once.
+
+    A running member waits for its rollout. A broken member must not wait: it may need the new
+    files, and it would block the restart of the others, which come first.
+    """
+    if systemd.is_active(instance.paths.unit):
+        return
+    if state.is_stopped_for_restore:
+        # Its former data must not be served beside the restored data.
+        say(f"{instance.name}: stays stopped until the restore is finished or given up")
+        return
+    from etcd_component.agent.member.checks import split_brain
+
+    if (
+        options
+        and _awaits_other_data(state, options)
+        and not systemd.show(instance.paths.unit).enabled
+    ):
+        say(f"{instance.name}: is disabled, and stays stopped until its rejoin or restore")
+        return
+    found = split_brain.look(instance, options.peers if options else "")
+    if split_brain.is_stopped_side(instance, found):
+        say(f"{instance.name}: stays stopped, because it would run as a second cluster")
+        return
+    systemd.restart_without_waiting(instance.paths.unit)
+    say(f"{instance.name}: was down; restarted with its new files")

@@ -1,0 +1,244 @@
+"""The gate before a restart: wait until the cluster can lose this member for a moment."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import UP, Edit, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import observe
+from etcd_component.agent.member.checks import next_start, reconnect_check, split_brain
+from etcd_component.agent.member.data import space
+from etcd_component.agent.member.process import start
+from etcd_component.agent.member.turns import defrag_wait
+from etcd_component.agent.runtime import disks, markers, preferred_leaders
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.io import write_errors
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.members.gate import (
+    LacksSpace,
+    LacksVoter,
+    Pass,
+    View,
+    connection_fault,
+    decide,
+)
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
+from etcd_component.shared.values.parsing import captured
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from etcd_component.agent.etcd.client import EtcdClient
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.member.turns.restart_lock import Turn
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+
+_PAUSE = 0.1
+_RECONNECTION_PAUSE = 0.03
+
+
+def pass_gate(
+    run: Run, instance: Instance, session: Session, turn: Turn, unit: str = "", version: str = ""
+) -> Pass | None:
+    """Wait until this member has the turn and may restart. Raises Refusal if it may not.
+
+    None if it goes down while waiting: then a restart does no harm. `unit` runs the member, if not
+    its own one. `version` is the one that it will start with, if not the linked one.
+    """
+    paths = instance.paths
+    if not markers.can_note_start(paths, start.start_inputs(paths)):
+        refuse(
+            f"{instance.name} is not restarted: {RUN}, which records what a member was started"
+            f" with, is not writable. {write_errors.advice(RUN)} and run `pulumi up` again"
+        )
+    turn.take()
+    # A former unit has its own installation, to which a failed switch returns.
+    found = next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
+    next_start.require_none(instance, found)
+    remaining = attempts(run.waits.gate, _PAUSE)
+    while next(remaining, None) is not None:
+        doing("checking the other members before the restart")
+        view = turn.look(partial(_view_with_reconnect_check, instance, session), _is_open)
+        decision = decide(view)
+        if isinstance(decision, Pass):
+            _treat_learners(instance, session, decision)
+            for fault in decision.absent_voters:
+                warn(f"{instance.name}: the higher quota is rolled out although {fault}")
+            return decision
+        if not systemd.is_active(unit or paths.unit):
+            return None
+        may_disarm = view.is_full and not view.has_full_disk
+        if isinstance(decision, LacksSpace) and not (may_disarm and _disarms(session, view)):
+            refuse(f"{instance.name} is not restarted: " + decision.reason)
+        reason = decision.reason
+        # A member gives no status while it is defragmented, which may take longer than the gate.
+        if defrag_wait.await_defragmentation(session.client, view.listed, run.waits.busy):
+            remaining = attempts(run.waits.gate, _PAUSE)
+    message = Text(
+        "{name} is not restarted because the cluster could lose its quorum: {reason}",
+        name=instance.name,
+        reason=reason,
+    )
+    fix = Remedy(
+        "Fix that and run {up} again. For a machine that will not come back, set {lost} on"
+        " its {host}; for one with a new address, write that in its {line}",
+        up=UP,
+        lost=Edit("etcd_lost", True),
+    )
+    if not isinstance(decision, LacksVoter):
+        raise Symptom(message, fix)
+    is_silent = any(each.is_voter and each.error for each in view.others or ())
+    scope = CauseScope.NETWORK if is_silent else CauseScope.ANY
+    raise Symptom(message, decision.ruling.named(fix), scope=scope)
+
+
+def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
+    """Raises Refusal if the members allow the restart, but the network does not.
+
+    It does so in a split brain too, which waiting does not end.
+    """
+    view = view_of(instance, session)
+    if not view.raises_quota:
+        split_brain.require_one_running(instance, f"{instance.name} is not restarted")
+    if _is_open(view):
+        others = [each for each in view.others or () if each.is_voter]
+        healthy = [each.listed for each in others if each.listed and not each.error]
+        reconnect_check.require(instance, healthy, len(others) + 1, is_cure=view.raises_quota)
+    return view
+
+
+def _is_open(view: View) -> bool:
+    return isinstance(decide(view), Pass)
+
+
+def _disarms(session: Session, view: View) -> bool:
+    """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
+    with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
+        return not space.disarm(
+            session, partial(observe.metrics_of_all, session.client, view.listed)
+        )
+
+
+def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, verb: str) -> None:
+    """The gate, as far as it can be checked without a login. Raises Refusal: it is not `verb`."""
+    doing("checking the other members before the restart")
+    split_brain.require_one_running(instance, f"{instance.name} is not {verb}")
+    with refusing(ApiError, f"{instance.name} does not return its member list", "Run this again"):
+        members = client.members(instance.peer_url)
+
+    def not_ready() -> list[str]:
+        # A member may have left while this one waited for the turn.
+        listed = client.members_or_none(instance.peer_url) or members
+        others = [each for each in listed if each.is_voter and not each.is_at(instance.peer_urls)]
+        ready = for_each(lambda other: other.started and client.is_ready(other.client_url), others)
+        if all(ready):
+            reconnect_check.require(instance, others, len(others) + 1)
+        return [other.label for other, is_ready in zip(others, ready) if not is_ready]
+
+    turn.take()
+    next_start.require_none(instance, next_start.in_data(instance))
+    for _ in attempts(run.waits.gate, _PAUSE):
+        waiting = turn.look(not_ready, lambda names: not names)
+        ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
+        if not ruling.is_refused:
+            return
+    message = (
+        f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
+        f" {', '.join(waiting)}"
+    )
+    raise Symptom(message, ruling.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
+
+
+def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
+    """Query the state of all members, the others in parallel, except the IDs known to be `down`."""
+    preferred = preferred_leaders.read(instance.paths)
+    reference = ObservedMember(address=session.endpoint)
+    view = View(instance.name, reference, preferred=preferred)
+    try:
+        members = session.list_members()
+        entry = instance.own_among(members)
+        others = [each for each in members if each is not entry]
+        own = ObservedMember.of(entry) if entry else None
+        view = replace(view, own=own, others=tuple(map(ObservedMember.of, others)))
+        view = replace(view, alarms=session.alarms())
+        view = replace(view, reference=reference.with_status(session.status()))
+    except ApiError as error:
+        return replace(view, reference=replace(reference, error=str(error)))
+
+    def look(member: Member) -> ObservedMember:
+        if member.id in down:
+            return replace(ObservedMember.of(member), error="nothing")
+        return observe.status(session, member)
+
+    if own and entry:
+        # Until its restart, the process listens where the member list says.
+        own = replace(own, quota=observe.quota(session.client, entry))
+    desired, is_full = space.desired_quota(instance), disks.is_full(instance)
+    view = replace(view, own=own, desired_quota=desired, has_full_disk=is_full)
+    return replace(view, others=tuple(for_each(look, others)))
+
+
+def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
+    for learner in passed.abandoned:
+        described = f"the member {learner.id} at {learner.peer_url}, a learner that never started,"
+        try:
+            session.call("cluster/member/remove", {"ID": str(learner.id)})
+        except ApiError as error:
+            warn(f"{instance.name}: {described} cannot be removed: {error}")
+        else:
+            say(f"{instance.name}: {described} was removed from the cluster")
+    if passed.unhealthy_learners:
+        warn(
+            f"{instance.name}: restarted with an unhealthy learner, which does not count for the"
+            f" quorum: {'. '.join(passed.unhealthy_learners)}."
+        )
+
+
+def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Member:
+    """Wait until the other voters are connected to the restarted member. Raises Refusal.
+
+    Returns its entry in the member list. The next member may only restart after this. Needs no
+    login, since the restarted member would require a new one.
+    """
+    doing("waiting until the others see the restarted member")
+    with refusing(ApiError, f"{instance.name} was restarted, but does not return its member list"):
+        members = client.members(instance.peer_url)
+    own = instance.own_among(members)
+    if own is None:
+        refuse(f"{instance.name} was restarted, but is not in its own member list")
+    voters = [
+        member for member in members if member is not own and member.is_voter and member.started
+    ]
+    for _ in attempts(run.waits.settle, _RECONNECTION_PAUSE):
+        reason = connection_fault(
+            for_each(lambda voter: (voter.name, _streams(client, voter, own.id)), voters)
+        )
+        if not reason:
+            return own
+    raise Symptom(
+        f"{instance.name} was restarted, but {reason}; the other members were not changed",
+        "See `etcd-cluster status`",
+        systemd.journal_tail(instance.paths.unit),
+    )
+
+
+def _streams(client: EtcdClient, voter: Member, peer: int) -> int | None:
+    """The number of streams from a voter to the peer with that ID; None if it is away."""
+    text = client.metrics(voter.client_url)
+    if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):
+        return None
+    streams = rf'^etcd_network_active_peers{{.*Remote="{peer:x}".*}} (\S+)$'
+    return int(float(captured(streams, text) or 0))

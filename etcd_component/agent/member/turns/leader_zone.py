@@ -1,0 +1,101 @@
+"""Commands `leader-zone` and `place-leader`: keeping the leader in its zone.
+
+etcd has no priority in elections, so the leadership gets there only by a transfer.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd import observe
+from etcd_component.agent.etcd.leadership import hand_over
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.member.turns.restart_lock import Turn
+from etcd_component.agent.runtime import preferred_leaders
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, say, warn
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.gate import choose_healthy
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.operations.verdict import Refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import LeaderOptions, LeaderZoneOptions
+    from etcd_component.etcd_api.members import Member
+
+
+def configure(run: Run[LeaderZoneOptions]) -> None:
+    """Record which voters the handovers of this member prefer."""
+    names = run.options.voters
+    if run.options.remove:
+        files.remove(run.paths.preferred_leaders)
+    else:
+        preferred_leaders.write(run.paths, names)
+    say(f"{run.options.name}: handovers prefer {', '.join(names) or 'no member'}")
+
+
+def place(run: Run[LeaderOptions]) -> None:
+    """Make one of the voters the leader. Raises Refusal."""
+    instance, session = Instance.load(run.paths), Session.of(run)
+    session.choose_near(instance)
+    # The holder of the turn has handed the leadership over, and must not get it back as it stops.
+    with Turn(instance, run.waits.gate / 2, f"{instance.name}.place-leader") as turn:
+        run.result.new_leader = _move_to(session, run.options.voters, turn.take)
+
+
+def take_back(instance: Instance, session: Session) -> None:
+    """After a pause of a member in the leader's zone, return the leadership there, or warn."""
+    names = preferred_leaders.read(instance.paths)
+    if instance.name in names:
+        try:
+            _move_to(session, names)
+        except Refusal as refusal:
+            warn(f"{instance.name}: the leader may be outside its zone: " + str(refusal))
+
+
+def successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
+    """The one of these voters that can take over from the leader now. Raises ApiError."""
+    others = [each for each in session.list_members() if each.id != leader.id]
+    named = [each for each in others if each.name in names]
+    reference = ObservedMember.of(leader).with_status(session.status(leader.client_url))
+    return choose_healthy(for_each(lambda each: observe.status(session, each), named), reference)
+
+
+def _move_to(
+    session: Session, names: Collection[str], take_turn: Callable[[], None] = lambda: None
+) -> str:
+    """The name of the new leader; empty if one of these members leads already. Raises Refusal."""
+    doing("handing the leadership to its zone")
+    for _ in attempts(session.waits.place_leader):
+        try:
+            outcome = _try_to_move(session, names, take_turn)
+        except ApiError as error:
+            outcome = Refuse(str(error))
+        if not isinstance(outcome, Refuse):
+            return outcome
+        reason = outcome.reason
+    raise Refusal(reason)
+
+
+def _try_to_move(
+    session: Session, names: Collection[str], take_turn: Callable[[], None]
+) -> str | Refuse:
+    leader_id = session.status().leader
+    leader = next((each for each in session.list_members() if each.id == leader_id), None)
+    if leader is None:
+        return Refuse("there is no leader")
+    if leader.name in names:
+        return ""
+    take_turn()
+    chosen = successor(session, leader, names)
+    if isinstance(chosen, Refuse):
+        return chosen
+    hand_over(session, leader.client_url, chosen.id)
+    say(f"{chosen.name} took over as leader from {leader.name}")
+    return chosen.name

@@ -1,0 +1,199 @@
+"""Units of others that have the names of ours: finding them, and leaving them as they were."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Command, Edit, Remedy
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.unit_names import LoadedUnit, NameUse, command_that_frees, conflict
+from etcd_component.agent.member.units import boot_drop_in, unit_pin
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.finding import MachineFinding
+from etcd_component.shared.machine.paths import Paths
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+PACKAGES_UNIT = "etcd.service"
+"""The name under which distributions and playbooks run etcd."""
+_NOWHERE = "/dev/null"
+
+
+def observe(name: str) -> LoadedUnit:
+    """What systemd has under the name of a unit that runs no etcd of ours."""
+    return _observe(name, runs_etcd=False)
+
+
+def observe_etcd(name: str) -> LoadedUnit:
+    """The same for the name of a member's unit, whose process shows whose it is."""
+    return _observe(name, runs_etcd=True)
+
+
+def _observe(name: str, *, runs_etcd: bool) -> LoadedUnit:
+    # systemd shows a template only through an instance.
+    asked = name.replace("@.", "@any.")
+    state, own = systemd.show(asked), paths.UNITS / name
+    # systemd does not know of a file that was written since its last reload.
+    file = own if own.exists() else Path(state.file)
+    is_foreign = files.has_content(file) and not files.is_ours(file)
+    is_alias = state.name not in {"", asked}
+    if runs_etcd:
+        runs = bool(state.main_pid) and not _is_our_process(state.main_pid)
+    else:
+        runs = state.is_active and (is_foreign or state.enablement.startswith("masked"))
+    return LoadedUnit(
+        name,
+        file=str(file) if is_foreign else "",
+        alias_of=state.name if is_alias else "",
+        enablement=state.enablement,
+        runs=runs and not is_alias,
+    )
+
+
+def _is_our_process(pid: int) -> bool:
+    words = systemd.command_of(pid)
+    # It has just ended, or systemd has not executed the program yet.
+    if not words or words[0].startswith("(") or words[0].endswith("/systemd-executor"):
+        return True
+    configurations = (Paths(cluster).configuration for cluster in paths.clusters())
+    ours = (f"{paths.SOFTWARE}/clusters/", str(paths.PROGRAM), *map(str, configurations))
+    return any(path in word for word in words for path in ours)
+
+
+def other_etcd() -> LoadedUnit | None:
+    """The unit `etcd.service`, if somebody else runs it or has it enabled."""
+    unit = observe_etcd(PACKAGES_UNIT)
+    # A drop-in of ours makes it start a member, or nothing at all.
+    is_pinned = any(
+        unit_pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
+    )
+    return unit if unit.use is NameUse.TAKEN and (unit.runs or not is_pinned) else None
+
+
+def package_conflict() -> MachineFinding | None:
+    """The finding if installing the distribution's package would disturb another etcd."""
+    unit = other_etcd()
+    if unit is None:
+        return None
+    disable = f"systemctl disable --now {PACKAGES_UNIT}"
+    return MachineFinding(
+        f"{PACKAGES_UNIT} belongs to another etcd, which installing the package would stop",
+        Remedy(
+            "set {archive}; or, if it is no longer needed, run {off} here",
+            archive=Edit("etcd_install", "archive"),
+            off=Command(disable if unit.is_of_a_package else command_that_frees(unit)),
+        ),
+    )
+
+
+def member_conflict(own: Paths, *, may_hide_dormant: bool) -> MachineFinding | None:
+    """The finding if the unit of a new member would replace another; None if it would not."""
+    unit = observe_etcd(own.unit)
+    if (
+        unit_pin.is_pinned(own)
+        or unit.use is NameUse.NONE
+        or (unit.use is NameUse.DORMANT and may_hide_dormant)
+    ):
+        return None
+    rename = Text(
+        "to keep it, give a new cluster another name ({etcd_cluster}) and other ports, or use"
+        " another machine"
+    )
+    return conflict(unit, rename)
+
+
+def service_conflicts(own: Paths, service: str) -> Iterator[MachineFinding]:
+    """The same for the units of `backup`, `defrag`, `exporter` or `fence`."""
+    timer = (".service", ".timer")
+    names, otherwise = {
+        "backup": ([own.backup_unit + kind for kind in timer], Text("turn {etcd_backup} off")),
+        "defrag": ([own.defrag_unit + kind for kind in timer], Text("turn {etcd_defrag} off")),
+        "exporter": (
+            [*own.exporter_units],
+            Text("set {etcd_exporter_port:0}, without {etcd_textfile_dir}"),
+        ),
+        "fence": ([own.fence_unit_file.name], Text("use another machine")),
+    }.get(service, ([], Text("")))
+    return conflicts(names, "to keep it, rename it, or " + otherwise)
+
+
+def conflicts(names: Iterable[str], otherwise: str) -> Iterator[MachineFinding]:
+    """A finding for each of these names that is not free. `otherwise`: how to do without it."""
+    for unit in map(observe, names):
+        if unit.use is not NameUse.NONE:
+            yield conflict(unit, otherwise)
+
+
+def require_none(findings: Iterable[MachineFinding | None]) -> None:
+    """Raises Refusal for the first of these findings. A unit may be newer than the preflight."""
+    for found in filter(None, findings):
+        refuse(found.problem + "; no changes were made. Fix: " + found.fix)
+
+
+# ---- a member's unit in the place of another
+
+
+def keep_mask(own: Paths) -> None:
+    """Remember the mask that the member's unit is about to replace. Raises OSError."""
+    if files.link_target(own.unit_file) == _NOWHERE:
+        files.replace_link(_kept_mask(own), _NOWHERE)
+
+
+def restore_mask(own: Paths) -> None:
+    """Put that mask back once the member's unit is deleted. Raises Refusal, OSError."""
+    if not _kept_mask(own).is_symlink():
+        return
+    if not own.unit_file.exists():
+        files.replace_link(own.unit_file, _NOWHERE)
+        systemd.require("daemon-reload")
+    files.remove(_kept_mask(own))
+
+
+def _kept_mask(own: Paths) -> Path:
+    return own.etc / "mask"
+
+
+def hides_running_etcd(own: Paths) -> bool:
+    """Whether releases up to 0.3 have put the member's unit over that of an etcd that runs on."""
+    return (
+        files.is_ours(own.unit_file) and not unit_pin.is_pinned(own) and observe_etcd(own.unit).runs
+    )
+
+
+def hides_enabled_unit(own: Paths) -> bool:
+    """Whether a link that starts the unit at boot was made for the unit that ours hides.
+
+    The unit of an adopted member does not count: without its data it would form a new cluster.
+    """
+    if unit_pin.is_pinned(own):
+        return False
+    targets = (link.resolve() for link in _boot_links(own))
+    return any(target.is_file() and target != own.unit_file.resolve() for target in targets)
+
+
+def hides_etcd_in_use(own: Paths) -> bool:
+    """Whether the hidden etcd runs, or would have been started by the last boot."""
+    was_masked = _kept_mask(own).is_symlink()
+    is_stopped = files.is_ours(own.unit_file) and hides_enabled_unit(own) and not was_masked
+    return is_stopped or hides_running_etcd(own)
+
+
+def uncover(own: Paths) -> None:
+    """Delete the member's unit, but stop nothing and leave the hidden one enabled.
+
+    `systemctl disable` would delete the links of both. Raises Refusal, OSError.
+    """
+    ours = own.unit_file.resolve()
+    files.remove(*(link for link in _boot_links(own) if link.resolve() == ours))
+    files.remove(own.unit_file)
+    boot_drop_in.remove(own)
+    systemd.require("daemon-reload")
+
+
+def _boot_links(own: Paths) -> list[Path]:
+    return [*paths.UNITS.glob(f"*.wants/{own.unit}")]

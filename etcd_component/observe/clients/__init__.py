@@ -1,0 +1,1 @@
+"""Observations of clients: Patroni's keys, the members that it knows, and the servers."""

@@ -1,0 +1,66 @@
+"""The question to the nodes since when Patroni could have learnt of their members."""
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import Future
+
+from etcd_component.model import Node
+from etcd_component.model.decoding import from_json
+from etcd_component.observe.clients import scopes
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import known_members
+from etcd_component.plan.patroni.types import Departure, Wait
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect import nodes
+from etcd_component.status.collect.facts import document_in
+
+_SECONDS = 40
+
+
+def for_preview(
+    stack: StackPlan, patroni: Mapping[str, PatroniView]
+) -> dict[str, dict[str, Endpoint]]:
+    """Return the answers by cluster and member, where a scope may need a wait."""
+    found = {}
+    for plan in stack.clusters if stack.run.is_preview else ():
+        view = patroni.get(plan.cluster.name)
+        if plan.departures and view and known_members.exposed(plan, view.reading):
+            present = {
+                name: node
+                for each in plan.departures
+                for name, node in each.others.items()
+                if name not in each.arriving
+            }
+            found[plan.cluster.name] = _ask(plan, present)
+    return found
+
+
+def wait_now(
+    plan: ClusterPlan, before: Future[ScopesReading], departures: Sequence[Departure]
+) -> Wait | None:
+    """Return the wait before departures that are due. `before` is from the update's start."""
+    reading = before.result()
+    if reading.error and not any(each.delays_cure for each in departures):
+        reading = scopes.read(plan.previous, plan.cluster, leases=False)
+    if not (exposed := known_members.exposed(plan, reading)):
+        return None
+    others = {name: node for each in departures for name, node in each.others.items()}
+    return known_members.longest_wait(departures, exposed, _ask(plan, others))
+
+
+def _ask(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, Endpoint]:
+    def answer(name: str) -> Endpoint | None:
+        if (node := members[name]) is None:
+            return None
+        words = ["endpoint", "--cluster", plan.cluster.name, "--name", name]
+        try:
+            output = nodes.run_agent(node.login, [*words, "--owner", plan.previous.owner], _SECONDS)
+            return from_json(Endpoint, document_in(output, "serving"))
+        except (InspectionError, OSError):
+            return None
+
+    answers = zip(members, for_each(answer, [*members]), strict=True)
+    return {name: each for name, each in answers if each}

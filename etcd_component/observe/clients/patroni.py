@@ -1,0 +1,55 @@
+"""This module reads Patroni's keys for the checks, in the clusters where the edit could matter."""
+
+from collections.abc import Mapping
+
+from etcd_component.model import Cluster
+from etcd_component.observe.clients import scopes
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import demotions, logins
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.adoption.contents import Query
+from etcd_component.shared.adoption.found import Found
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.patroni.scope import V3, ScopesReading
+from etcd_component.status.discovery import patroni_scopes
+
+
+def observed(stack: StackPlan) -> dict[str, PatroniView]:
+    """Read the clusters that the stack manages already."""
+    if stack.configuration.unknown:
+        return {}
+    plans = [
+        plan
+        for plan in stack.clusters
+        if not plan.adopting and _needs_keys(plan, is_preview=stack.run.is_preview)
+    ]
+    seen = dict(zip((each.cluster.name for each in plans), for_each(_view, plans), strict=True))
+    return seen | {each.name: scopes.view(each) for each in demotions.deleted_clusters(stack)}
+
+
+def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
+    """Read a cluster through the node of a member that is still to be adopted."""
+    instance = min(
+        (each for each in cluster.present if each.name in waiting), key=lambda each: each.learner
+    )
+    found, password = waiting[instance.name], cluster.settings.root_password
+    query = Query(
+        (password,) if password else (), found.installed.cluster if found.installed else ""
+    )
+    (machine,) = patroni_scopes.read([instance.node], query)
+    for store in machine.contents.stores:
+        if store.pid == found.pid and not store.error and found.access.is_listed:
+            reading = ScopesReading(tuple(each for each in store.scopes if each.api == V3))
+            return PatroniView(reading, found.access.users, found.access.roles)
+    return PatroniView(ScopesReading(error=machine.error or "its member did not list the keys"))
+
+
+def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
+    may_announce_wait = is_preview and not all(each.delays_cure for each in plan.departures)
+    return may_announce_wait or demotions.needs_keys(plan, is_preview=is_preview)
+
+
+def _view(plan: ClusterPlan) -> PatroniView:
+    return scopes.view(
+        plan.previous, plan.cluster, with_users=logins.may_change(plan), with_alarms=True
+    )

@@ -1,0 +1,1 @@
+"""Observations of SSH: ports, host keys, logins and uploads."""

@@ -1,0 +1,41 @@
+"""Finds the machines and bastions that have host keys with given fingerprints."""
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+from etcd_component.observe.connections import logins
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import Login, probe
+from etcd_component.ssh.config import HostConfig
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh.key_format import fingerprint
+
+
+def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
+    """The host keys whose fingerprints are `trusted`, by the host and port that offers them."""
+    machines = [*dict.fromkeys(known)]
+    keys = _offered([*{each.bastion for each in machines if each.bastion}], trusted)
+
+    def through_trusted_bastion(login: Login) -> Login:
+        if login.bastion and (key := keys.get(login.first_hop)):
+            return replace(login, bastion=replace(login.bastion, host_key=key))
+        return login
+
+    return keys | _offered([*map(through_trusted_bastion, machines)], trusted)
+
+
+def _offered(hops: list[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
+    keys = zip(hops, for_each(_current_key, hops), strict=True)
+    return {(hop.host, hop.port): key for hop, key in keys if key and fingerprint(key) in trusted}
+
+
+def _current_key(hop: Login) -> str | None:
+    """It tries the login first, because sshd counts a mere look at its key as a failed login."""
+    if not hop.host_key or kind_of(logins.problem(replace(hop, sudo=False))) is not Kind.HOST_KEY:
+        return hop.host_key
+    host = HostConfig(hop.host, hop.host, hop.port, hop.user)
+    try:
+        return probe.offered_key(host, hop.bastion, hop.host_key.split()[0])
+    except InspectionError:
+        return None

@@ -1,0 +1,44 @@
+"""Finds the deletions that would fail because the SSH login in the state is outdated."""
+
+from collections.abc import Mapping, Sequence
+
+from etcd_component.model import Login
+from etcd_component.observe.connections import logins
+from etcd_component.plan.observations import OutdatedLogin
+from etcd_component.plan.types import StackPlan
+from etcd_component.shared.io.parallel import for_each
+
+
+def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
+    """Try the logins of the Commands that the program has not registered again.
+
+    A machine that is off does not count: it may be back when Pulumi connects.
+    """
+    own = {each.name for each in plan.configuration.clusters}
+    deleted: dict[Login, list[str]] = {}
+    for each in plan.previous.deletions:
+        if each.name not in plan.run.commands and (plan.run.whole_stack or each.cluster in own):
+            deleted.setdefault(each.login, []).append(each.name)
+    return _outdated(plan, deleted)
+
+
+def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
+    """Try the logins of the members that leave in an update which takes back a destroy."""
+    leaving = (
+        each for plan in stack.clusters if plan.unfinished_destroy for each in plan.undeclared
+    )
+    needed: dict[Login, list[str]] = {}
+    for each in leaving:
+        if each.node:
+            needed.setdefault(each.node.login, []).append(each.name)
+    return _outdated(stack, needed)
+
+
+def _outdated(plan: StackPlan, needed: Mapping[Login, Sequence[str]]) -> list[OutdatedLogin]:
+    today = [node.login for node in plan.configuration.nodes.values()]
+    reasons = for_each(lambda login: logins.outdated(login, today, plan.previous.logins), needed)
+    return [
+        OutdatedLogin(login, tuple(sorted(names)), reason)
+        for (login, names), reason in zip(needed.items(), reasons, strict=True)
+        if reason
+    ]

@@ -1,0 +1,27 @@
+"""The clocks of the nodes, which must confirm that a CA is out of date."""
+
+from etcd_component.model import Login
+from etcd_component.observe.connections import logins
+from etcd_component.plan.types import StackPlan
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
+
+
+def observed(stack: StackPlan) -> dict[str, int]:
+    """Return the time on each member that answers, if its CA is invalid by this machine's clock."""
+    asked = {
+        each.name: each.instance.node.login
+        for plan in stack.clusters
+        if plan.pki.expired_ca and not stack.configuration.unknown
+        for each in plan.staying
+    }
+    times = zip(asked, for_each(_time_on, asked.values()), strict=True)
+    return {name: time for name, time in times if time}
+
+
+def _time_on(login: Login) -> int:
+    try:
+        return int(client.run_once(login, "sh -s", b"date +%s\n", logins.SECONDS)[1])
+    except (InspectionError, ValueError):
+        return 0

@@ -1,0 +1,48 @@
+"""The package's source code and its layers, for tests that check its structure."""
+
+import ast
+import functools
+from pathlib import Path
+
+PACKAGE = Path(__file__).parents[3] / "etcd_component"
+LAYERS = (
+    ("advice", "model", "etcd_api", "manual"),
+    ("shared",),
+    ("agent", "guest", "ssh", "render", "remote_agent"),
+    ("monitoring", "inventory", "state"),
+    ("plan",),
+    ("status",),
+    ("observe", "preview"),
+    ("resources", "cli"),
+)
+"""From the lowest to the highest."""
+FLOOR = {name: number for number, layer in enumerate(LAYERS) for name in layer}
+
+
+@functools.cache
+def imports(file: Path) -> tuple[str, ...]:
+    """The modules that a file imports, with their whole names."""
+    names: list[str] = []
+    for node in ast.walk(ast.parse(file.read_text())):
+        if isinstance(node, ast.Import):
+            names += (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            names += (f"{node.module}.{alias.name}" for alias in node.names)
+    return tuple(names)
+
+
+@functools.cache
+def sources():
+    """The syntax tree of each module, by its path in the package."""
+    paths = sorted(PACKAGE.rglob("*.py"))
+    return {path.relative_to(PACKAGE).as_posix(): ast.parse(path.read_text()) for path in paths}
+
+
+def faults(find, paths):
+    return [f"{path}:{node.lineno}: {why}" for path in paths for node, why in find(sources()[path])]
+
+
+def called(node):
+    """The name of the function that a node calls, without its module or object."""
+    function = node.func if isinstance(node, ast.Call) else None
+    return getattr(function, "id", None) or getattr(function, "attr", None)
