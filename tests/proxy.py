@@ -28,7 +28,7 @@ class ProxyServer:
 
 @contextlib.contextmanager
 def running(folder: Path, tunnel_port: int, address: str = "127.0.0.1") -> Iterator[ProxyServer]:
-    """It requires LOGIN, and connects only to its own address. Like Squid, it tunnels one port."""
+    """Run a proxy that requires LOGIN, and tunnels only one port (like Squid) of its address."""
     program = subprocess.check_output([Path(__file__).parents[1] / "dev/get-proxy"], text=True)
     port = free_port()
     settings, hosts, log = (folder / f"proxy.{name}" for name in ("conf", "hosts", "log"))

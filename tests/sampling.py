@@ -1,4 +1,4 @@
-"""This plugin cuts exhaustive tests down to a sample, if pytest has the option `--sample=SEED`."""
+"""A plugin that cuts exhaustive tests down to a sample, if pytest has `--sample=SEED`."""
 
 import hashlib
 from collections import defaultdict

@@ -1,4 +1,4 @@
-"""This checkout beside another commit in one run: the operations that people wait for most."""
+"""A comparison of this checkout with another commit in one run, for the most awaited operations."""
 
 from collections.abc import Callable, Mapping, Sequence
 

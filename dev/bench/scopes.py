@@ -1,4 +1,4 @@
-"""This benchmark shows what the reading of Patroni's scopes costs the status and a rollout."""
+"""The benchmark of what the reading of Patroni's scopes costs the status and a rollout."""
 
 import itertools
 from collections.abc import Callable, Mapping, Sequence
@@ -19,7 +19,7 @@ _STATUS_RUNS = 3
 
 
 class _Cluster:
-    """This cluster has a stack and nodes of its own, and collects the seconds of its operations."""
+    """A cluster with its own stack and nodes, and the seconds that its operations took."""
 
     def __init__(self, site: Site, number: int, release: str) -> None:
         self._site, self._number = site.another(f"stack{number}", release), number

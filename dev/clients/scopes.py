@@ -1,4 +1,4 @@
-"""This module writes and renews the keys of many scopes, as that many Patronis would."""
+"""The keys of many scopes, written and renewed as that many Patronis would."""
 
 import json
 import threading

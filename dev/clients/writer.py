@@ -152,7 +152,7 @@ class Writer:
         return write
 
     def stored(self, session: Session) -> list[str]:
-        """This writer's keys that a member reads through a quorum. Raises ApiError."""
+        """Return this writer's keys that a member reads through a quorum. Raises ApiError."""
         body = {**prefix_range(self._prefix), "limit": _PAGE, "keys_only": True}
         keys: list[str] = []
         while True:

@@ -172,7 +172,7 @@ class Functions:
 
 
 def walk(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """These nodes and all below them, except what is inside functions and classes."""
+    """Yield these nodes and all below them, except what is inside functions and classes."""
     stack = list(nodes)[::-1]
     while stack:
         yield (node := stack.pop())

@@ -32,10 +32,10 @@ VERSIONS = (DEFAULT, *(version for version in ASCENDING if version != DEFAULT))
 """The releases that a stack on the lab can have, the default first."""
 
 OLDEST = "3.6.0"
-"""It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
+"""A release with each former behaviour in `etcd_api.versions`. Only slow tests build it."""
 
 PINNED = "3.6.18"
-"""It keeps users to their keys, and its peer connections time out. Only slow tests build it.
+"""A release that keeps users to their keys, and times out peer connections; for slow tests only.
 
 The site's checksums omit it, because it would become the default of every new cluster in the lab.
 """

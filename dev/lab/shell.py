@@ -18,7 +18,7 @@ _SBIN = "/usr/local/sbin:/usr/sbin:/sbin"
 
 
 def environment(extra: Mapping[str, str] | None = None) -> dict[str, str]:
-    """This process's environment with messages in English and the system's programs in PATH."""
+    """Return this process's environment, with English messages and system programs in PATH."""
     return {
         **os.environ,
         "PATH": f"{os.environ.get('PATH', '/usr/bin:/bin')}:{_SBIN}",

@@ -21,7 +21,7 @@ DROP, REJECT = "DROP", "REJECT"
 PROHIBIT = "REJECT --reject-with icmp-admin-prohibited"
 """What firewalld does."""
 RESET = "REJECT --reject-with tcp-reset"
-"""It looks like a port on which nothing listens."""
+"""The target that looks like a port on which nothing listens."""
 
 
 @contextlib.contextmanager

@@ -70,7 +70,7 @@ class Members:
     """The members on all machines, for all cells of a run."""
 
     def __init__(self, machines: Machines) -> None:
-        """It connects when it is used."""
+        """Prepare the access, which connects only when it is used."""
         self.passwords: Final[list[str]] = []
         """All that root has had. The sessions share this list."""
         self._machines = machines

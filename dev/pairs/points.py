@@ -27,7 +27,7 @@ class Point:
 
 
 LAST_UPDATE_OF_LOGINS = 4
-"""It allows logins by certificate. The three before it rotate the CA."""
+"""The update that allows logins by certificate. The three before it rotate the CA."""
 
 _VERSION_CHANGE = (
     Point("before", "etcd-2-rollout"),

@@ -223,7 +223,10 @@ class Runner:
                 remains.leaves_no_trace(site, position, data_kept=False)
 
     def _check_data(self, positions: Iterable[int]) -> None:
-        """These members take writes, and have all that was not given up. Raises Violation."""
+        """Check that these members take writes, and have all that was not given up.
+
+        Raises Violation.
+        """
         writer, members, story = self._scene.writer, self._scene.members, self._scene.story
 
         def check(position: int) -> None:

@@ -22,7 +22,7 @@ _WITH_THE_DATA = re.compile(rf"{_DATA}/.*|{_SNAPSHOTS}/[^/]+/before-[^/]+\.db")
 
 @contextmanager
 def removing(site: Site, cluster: Cluster, seqs: Iterable[int]) -> Iterator[None]:
-    """These members are uninstalled in the context; check their files then. Raises Violation."""
+    """Check the files of these members, which the context uninstalls. Raises Violation."""
     nodes = [cluster.hosts[seq].node for seq in seqs]
     before = {node: _stored(site, node) for node in nodes}
     yield

@@ -124,7 +124,7 @@ class Walk:
         )
 
     def perhaps_adopted(self, adoptions: Random) -> Self:
-        """This walk, or the same from a cluster of Pigsty."""
+        """Return this walk, or the same from a cluster of Pigsty."""
         is_drawn = adoptions.random() < _ADOPTED
         return replace(self, adopted=True, release="", own_ca=False) if is_drawn else self
 

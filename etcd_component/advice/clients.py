@@ -64,7 +64,7 @@ class ClientStep(NamedTuple):
     who: str
     what: str
     pauses: bool = False
-    """It advises a pause, which is needless during one, and fails while etcd takes no writes."""
+    """Whether it advises a pause, which is needless during one, and fails without writes."""
     is_by_hand: bool = False
     """A client with `hosts` does not need it."""
 

@@ -20,7 +20,7 @@ EACH_GROUP = "in each scope and Citus group"
 """A pause and the dynamic configuration belong to one group, by default that of the server."""
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
-"""It fails for a wrong password, and for a key that only root can read. A reload shows neither."""
+"""A command that fails for a wrong password or a key that only root reads, as no reload does."""
 ASK_STATUS = "`etcd-cluster status` must find no problem on the servers of Patroni's client"
 """For a client with `hosts`, this replaces all commands that read or try its files."""
 LOG = (
@@ -32,7 +32,7 @@ INSTALL = (
     " Patroni's configuration unless a link does that (other paths of certificates need a restart"
     " of Patroni in a pause)"
 )
-"""This follows a command with `--at`. Patroni keeps those paths over a reload."""
+"""The advice after a command with `--at`. Patroni keeps those paths over a reload."""
 
 # Patroni merges the files of a directory in byte order, and the last value of a key wins.
 # A section in flow style, or an alias, may override any value unseen, so it yields no output.

@@ -12,7 +12,7 @@ from etcd_component.inventory import init_project
 from etcd_component.model.errors import ReportedError
 
 BASE_PYTHON: Final[str] = getattr(sys, "_base_executable", sys.executable)
-"""It runs this command, so it is new enough, which the `python3` on PATH may not be."""
+"""The Python that runs this command. It is new enough, which the `python3` on PATH may not be."""
 _PROBE: Final = (
     "import sys; from importlib.util import find_spec;"
     " sys.exit(sys.version_info < (3, 11) or not all(map(find_spec, sys.argv[1:])))"

@@ -20,7 +20,7 @@ _BATCH = 100
 
 @dataclass(frozen=True)
 class Caller:
-    """It calls etcd's gateway over a connection, and waits `seconds` for each answer."""
+    """A caller of etcd's gateway over a connection, which waits `seconds` for each answer."""
 
     connection: Connection
     token: str = field(repr=False)

@@ -48,7 +48,7 @@ Step = Literal[
 """A Command or an upload for one instance, or for the monitor."""
 
 SERVICE_STEPS: tuple[Step, ...] = ("backup", "defrag", "exporter", "leader-zone", "pigsty-paths")
-"""These optional steps leave the state when a removal begins, even if the uninstall then fails."""
+"""Optional steps that leave the state when a removal begins, even if the uninstall then fails."""
 RESTORE_STEPS: Final[tuple[Step, ...]] = (
     "restore-prepare",
     "backup-replaced",

@@ -17,7 +17,7 @@ OUTPUT: Final = "deliveries"
 _LEFT_OUT: Final = frozenset(
     {"alternatives", "known_in", "known_as", "known_machines", "resource_ids"}
 )
-"""These fields describe one run, or the machine that it ran on."""
+"""The fields that describe one run, or the machine that it ran on."""
 
 
 def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:

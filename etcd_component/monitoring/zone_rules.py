@@ -30,7 +30,7 @@ def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str
 
 
 def _alert(outside: str, margin: str, labels: dict[str, str], runbook_url: str) -> dict[str, Any]:
-    """It leaves a cluster that tolerates no failure at all to the rule of the same name."""
+    """Return the alert. It leaves a cluster that tolerates no failure to the rule of that name."""
     return {
         "alert": _ALERT,
         "expr": (

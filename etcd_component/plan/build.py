@@ -1,4 +1,4 @@
-"""These pure functions make the plan of an update. They refuse nothing: the checks do that."""
+"""The pure functions that make the plan of an update. They refuse nothing: the checks do that."""
 
 from dataclasses import replace
 

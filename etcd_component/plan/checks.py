@@ -1,4 +1,4 @@
-"""This is the one list of the checks of an update. Preview, update and preflight all run it.
+"""The one list of the checks of an update. Preview, update and preflight all run it.
 
 A check is a pure function from a plan to its `Problem`s. If it needs an answer of the machines, it
 reads `StackPlan.observed`, which `observe` has filled before its stage.
@@ -46,7 +46,7 @@ class CheckStage(Enum):
     REPLACEMENT = auto()
     """Pulumi is told to replace resources, perhaps those of a cluster that is not under review."""
     PRECONDITION = auto()
-    """These refusals come alone, because those of EDIT would follow with the wrong advice."""
+    """Refusals that come alone, because those of EDIT would follow with the wrong advice."""
     EDIT = auto()
     """The edit is compared with the state, and with `observe.edit`. Most refusals belong here."""
     MACHINES = auto()

@@ -1,4 +1,4 @@
-"""These checks ask the table of operations about the situation that the state shows.
+"""Checks that ask the table of operations about the situation that the state shows.
 
 Troubles such as a full database are seen on the machines: the preview warns, and the nodes refuse.
 """

@@ -21,7 +21,7 @@ CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-her
 
 @dataclass(frozen=True, slots=True)
 class HostingMachine:
-    """This machine hosts an instance, or else the monitor."""
+    """A machine that hosts an instance, or else the monitor."""
 
     name: str
     node: Node
@@ -63,7 +63,7 @@ class SilentPort:
     host: str
     port: int
     users: tuple[str, ...]
-    """These instances, or the monitor, are reached through the port."""
+    """The instances, or the monitor, that are reached through the port."""
     is_bastion: bool
     seconds: float
 
@@ -143,15 +143,15 @@ class Observations:
     uploads: Mapping[str, UploadTrial] = field(default_factory=dict)
     """The key is the name of an instance or of the monitor."""
     to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
-    """These members still run as before their adoption. The keys are cluster and instance."""
+    """The members that still run as before their adoption, by cluster and instance."""
     not_restored: Collection[str] = ()
     """The nodes of these instances have answered that they have not done the pending restore."""
     other_etcd: Collection[str] = ()
     """A running etcd has the ports or the data directory of these new instances."""
     outdated_logins: Sequence[OutdatedLogin] = ()
     damaged_data: Collection[str] = ()
-    """These voters stay while others leave, but could not start again with their data."""
+    """The voters that stay while others leave, but could not start again with their data."""
     sound_data: Collection[str] = ()
-    """These members leave with complete data. They are queried only if all voters are damaged."""
+    """The members that leave with complete data; queried only if all voters are damaged."""
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
     """The machines of these instances, or of the monitor, answer but would run no step."""

@@ -1,4 +1,4 @@
-"""This module names the operations of a plan in the terms of the table."""
+"""The operations of a plan in the terms of the table."""
 
 from collections.abc import Iterator
 

@@ -14,16 +14,16 @@ class Problem:
     """A check refuses the update or warns of it. All fields are printed, so none holds a secret."""
 
     place: str
-    """It names a cluster, an instance or an address. It is empty if `text` names the place."""
+    """A cluster, an instance or an address; empty if `text` names the place."""
     text: str
-    """It says what is wrong, without a full stop."""
+    """What is wrong, without a full stop."""
     remedy: Remedy = NO_REMEDY
     _: KW_ONLY
     is_warning: bool = False
     is_minor: bool = False
     """Every run has this warning, so the closing lines of an update do not repeat it."""
     afterwards: str | None = None
-    """This replaces a warning at the end of an update that went well. It is empty if that settles
+    """A warning's replacement at the end of an update that went well; empty if that settles
     the warning, and None if all of it still holds."""
     separator: str = "; "
     """The message has this between the text and the remedy."""

@@ -28,6 +28,6 @@ class RunContext:
     has_prerequisites: bool = False
     """A component waits for other resources, which may set up its logins."""
     can_check_restores: bool = True
-    """It is false under mocks that have neither the snapshot nor the state of a restore."""
+    """False under mocks that have neither the snapshot nor the state of a restore."""
     stack: str = ""
     """Commands in advice call the stack by this name."""

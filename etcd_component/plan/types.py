@@ -1,4 +1,4 @@
-"""These values say what an update does. The preview words them, and the resources register them.
+"""Values for what an update does. The preview words them, and the resources register them.
 
 `plan.build` makes them, also for an edit that a check then refuses.
 """
@@ -186,7 +186,7 @@ class RestorePlan:
 
     wanted: Restore
     seed: str
-    """This instance restores the data, and the others then join it."""
+    """The instance that restores the data. The others then join it."""
     request: str
     """A later attempt compares this digest of `from` to find out whether it was corrected."""
     begun_at: str
@@ -195,7 +195,7 @@ class RestorePlan:
     """The restore continues with this backup or kept data, even if a newer one exists."""
     backs_up_first: bool
     to_fence: tuple[Instance, ...]
-    """These members are lost, so the restore cannot stop them."""
+    """The members that are lost, so the restore cannot stop them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,7 +205,7 @@ class FencingPlan:
     left_behind: tuple[LeftBehind, ...]
     """After the update, these machines may still have data from before a restore."""
     returning: tuple[Instance, ...]
-    """These members were lost during the last restore, and are no longer marked as lost."""
+    """The members that were lost during the last restore, and are no longer marked as lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,7 +220,7 @@ class UnfinishedDestroy:
 
 @dataclass(frozen=True, slots=True)
 class AdoptionPlan:
-    """This update or an earlier one takes over a running cluster."""
+    """The takeover of a running cluster, by this update or an earlier one."""
 
     found: Adoption
     is_pending: bool

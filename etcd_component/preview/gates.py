@@ -246,7 +246,7 @@ def _members(rows: Sequence[Row]) -> tuple[ObservedMember, ...]:
 
 
 def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
-    """It is etcd that refuses these joins, so the agent has no decision for them."""
+    """Yield why etcd itself would refuse these joins; the agent has no decision for them."""
     voters = [row for row in rows if row.observed.is_voter]
     if joins and any(alarm.kind == CORRUPT for alarm in report.raised):
         yield f"the alarm CORRUPT is raised, so {join_words(joins)} could not join"

@@ -1,4 +1,4 @@
-"""This pure module turns an observation into a report on health, quorum and drift."""
+"""The pure analysis that turns an observation into a report on health, quorum and drift."""
 
 from dataclasses import replace
 from itertools import chain

@@ -1,4 +1,4 @@
-"""This pure module turns Patroni's keys into the report on PostgreSQL.
+"""The report on PostgreSQL, made from Patroni's keys. No input or output.
 
 Only `etcd-cluster status` uses it, so its findings reach no preview and no update.
 """

@@ -1,4 +1,4 @@
-"""These data types hold the observation of a cluster, and the report about it."""
+"""Data types for the observation of a cluster, and for the report about it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -49,7 +49,7 @@ class RemedyKind(StrEnum):
 
 _COUNTERS = {"etcd_repair": RemedyKind.REPAIR, "etcd_rejoin": RemedyKind.REJOIN}
 RUN_UPDATE = Remedy("", up=UP)
-"""It has no words, because the closing line of the report names it."""
+"""A remedy without words, because the closing line of the report names it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,15 +59,15 @@ class Finding:
     type: FindingType
     problem: str
     remedy: Remedy = NO_REMEDY
-    """It is apart from the problem, because a situation may not admit it."""
+    """The remedy, kept apart from the problem because a situation may not admit it."""
     member: str = ""
     """The name is empty if the finding concerns the whole cluster."""
     diff: tuple[str, ...] = ()
-    """These lines of a file differ: `-` marks the stack's, and `+` the node's."""
+    """The lines of a file that differ: `-` marks the stack's, and `+` the node's."""
     note: bool = False
     """The finding only informs, and is no problem."""
     alternative: Remedy = NO_REMEDY
-    """This remedy ends a half-done operation in the other direction."""
+    """The remedy that ends a half-done operation in the other direction."""
     separator: str = "; "
     """The message has this between the problem and the remedy."""
     explains: tuple[str, ...] = ()
@@ -139,7 +139,7 @@ class Observation:
     time: float
     """The observation was made at this time, in seconds since 1970."""
     former: Mapping[FormerMember, ObservedMember] = field(default_factory=dict)
-    """These members missed a restore, and still answer."""
+    """The members that missed a restore, and still answer."""
     refusals: Mapping[str, str] = field(default_factory=dict)
     """The node of each instance here has refused a step of the last update with this message."""
     servers: ServerReports = field(default_factory=dict)
@@ -176,7 +176,7 @@ class Row:
     is_ailing: bool = False
     """The probes show a fault that affects the member, such as a cut in the network."""
     ssh_failure: Failure | None = None
-    """This failure prevented the node's inspection. It is None if the machine may be down."""
+    """The failure that prevented the node's inspection; None if the machine may be down."""
     reached_by: tuple[str, ...] = ()
     """The nodes of these instances can connect to the member."""
 
@@ -349,13 +349,13 @@ class ScopeRow:
     scope: Scope
     clients: tuple[str, ...]
     has_primary: bool | None = None
-    """It has a working leader. This is None if the keys cannot tell whether a primary runs."""
+    """Whether it has a working leader; None if the keys cannot tell whether a primary runs."""
     findings: tuple[Finding, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class PostgresReport:
-    """This report describes the scopes in a cluster, the most urgent rows and findings first."""
+    """The report on the scopes in a cluster, the most urgent rows and findings first."""
 
     reading: ScopesReading
     rows: tuple[ScopeRow, ...]
@@ -443,13 +443,13 @@ class Report:
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """The situation says which operations are under way, and which troubles the cluster has."""
     unreliable: frozenset[str] = frozenset()
-    """These healthy voters depend on established connections, because new ones fail."""
+    """The healthy voters that depend on established connections, because new ones fail."""
     stack: str = ""
     """Advised commands name this stack. It is empty for the selected one."""
     sides: tuple[Side, ...] = ()
     """A split brain has two or more sides, and an intact cluster has none."""
     postgres: PostgresReport | None = None
-    """It is None without Patroni, and in a preview. It never changes `findings` or `exit`."""
+    """None without Patroni, and in a preview. This report never changes `findings` or `exit`."""
     clients: ClientsReport | None = None
     """The same holds for this. It is None unless a client has `hosts` or former files."""
 

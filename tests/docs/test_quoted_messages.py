@@ -32,7 +32,7 @@ CODE = re.compile(
     r"|[\d.]+ \w+$"  # a quantity
 )
 VALUE = re.compile(r"…|\.\.\.|\betcd-\d+\b|\b\d[\d.]*\b")
-"""These parts of a quote stand for what the code fills in."""
+"""The parts of a quote that stand for what the code fills in."""
 
 
 def quotes(page: str) -> list[str]:

@@ -178,7 +178,7 @@ VALUES = [
 OF_A_RESTORE = DECLARED["parameter etcd_restore"].type.read
 OF_BACKUPS = DECLARED["parameter etcd_backup"].type.read
 READ_LATER = {values.by_name, values.switch_or_mapping, OF_BACKUPS, OF_A_RESTORE}
-"""These readers do not check the contents of a mapping; that happens later."""
+"""The readers that do not check the contents of a mapping; that happens later."""
 
 # Schemas with references are tested above.
 WITH_A_SCHEMA = [

@@ -12,7 +12,7 @@ from etcd_component.manual.search import definitions
 from tests.docs.pages import sources, strings
 
 RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
-"""They have the address to which alerts link, and describe the setting for it."""
+"""The modules that have the address to which alerts link, and describe the setting for it."""
 
 
 def opens(topic):

@@ -25,7 +25,7 @@ def program(name):
 
 
 class ApiServer:
-    """It knows of etcd only what `etcd-cluster client` has written into `files`."""
+    """An API server that knows of etcd only what `etcd-cluster client` has written into `files`."""
 
     def __init__(self, home):
         self.home, self.files, self.log = home, home / "files", home / "apiserver.log"
@@ -133,7 +133,7 @@ class _Traffic:
                     self.spans.append((begun, time.time()))
 
     def watch(self):
-        """It resumes at its last event, and never lists again, which would hide a lost one."""
+        """Watch, resuming at the last event. Never list again, which would hide a lost one."""
         while not (self.errors or self.ended.wait(0.1)):
             query = {"watch": 1, "resourceVersion": self._version, "timeoutSeconds": 3}
             with suppress(OSError):

@@ -174,7 +174,7 @@ def restore_etcd(stack: Stack, pair: Pair) -> None:
 
 
 def connect_as(stack: Stack, name: str, directory: Path, client: EtcdctlClient) -> EtcdctlClient:
-    """This machine as the client `name`, with its files."""
+    """Connect from this machine as the client `name`, with its files."""
     stack.client(name, directory)
     return replace(client, environment=stack.shell_variables(f". {directory}/etcdctl.env"))
 

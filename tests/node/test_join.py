@@ -318,7 +318,7 @@ def test_interrupted_join_is_continued(cluster: Cluster) -> None:
 
 
 def test_learner_joins_with_the_right_password_and_is_promoted_on_request(cluster: Cluster) -> None:
-    """This also covers an interruption between the start and the promotion."""
+    """Cover also an interruption between the start and the promotion."""
     two = prepared(cluster(2, learners=frozenset({2})))
     two.join(1, founders=[1])
     two.access(1)

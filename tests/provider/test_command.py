@@ -189,7 +189,7 @@ def test_delete_runs_only_the_delete_command_of_the_state() -> None:
 
 
 def meeting(directory: Path, count: int) -> str:
-    """This command ends only when `count` of its kind have begun."""
+    """Return a command that ends only when `count` of its kind have begun."""
     return f"cd {directory}; : >$$; until set -- *; [ $# = {count} ]; do sleep 0.1; done"
 
 

@@ -324,7 +324,7 @@ def test_metadata_of_a_newer_official_plugin_is_kept() -> None:
 
 
 def test_ed25519_key_ids_equal_those_of_the_terraform_provider() -> None:
-    """It hashes the key as an OCTET STRING, unlike RFC 5280 (`generateSubjectKeyID` there)."""
+    """That provider hashes the key as an OCTET STRING, unlike RFC 5280 (`generateSubjectKeyID`)."""
 
     async def test() -> None:
         async with served(TlsProvider) as plugin:

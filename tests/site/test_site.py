@@ -54,7 +54,7 @@ def browser():
 
 @pytest.fixture
 def tab(browser, address):
-    """It fails the test for a request to another host, and for an error of a script."""
+    """Open a tab that fails the test for a request to another host, or an error of a script."""
     tab, requests, errors = browser.new_page(base_url=address), [], []
     tab.set_default_timeout(120_000)
     tab.on("request", lambda request: requests.append(request.url))

@@ -40,7 +40,7 @@ settings.load_profile("repeatable")
 
 @pytest.fixture(autouse=True)
 def no_probes(monkeypatch):
-    """They would measure the machine that runs the tests. Returns the real list."""
+    """Remove the probes, which would measure the machine of the tests. Return the real list."""
     real = survey.PROBES
     monkeypatch.setattr(survey, "PROBES", {})
     return real

@@ -53,7 +53,7 @@ def test_pulumi_is_imported_by_resources_alone() -> None:
 
 
 def test_no_import_goes_in_a_circle() -> None:
-    """This includes imports for types only, and those inside a function."""
+    """Count also imports for types only, and those inside a function."""
     sources = {*PACKAGE.rglob("*.py")}
 
     def imported(source: Path) -> set[Path]:

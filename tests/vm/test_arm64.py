@@ -37,7 +37,7 @@ def program(lab, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def vm(lab, program, tmp_path_factory):
-    """It comes after `program`, which takes the only archive that the lab has until then."""
+    """Start the machine after `program`, which takes the only archive in the lab until then."""
     with machine.arm64_in(lab, FIRST + 2, tmp_path_factory.mktemp("vm")) as started:
         started.run(POSTPONE_TIMERS)
         yield started

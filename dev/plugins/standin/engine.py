@@ -24,7 +24,7 @@ class Log(Protocol):
     """Where an operation reports to; the resource it works on is known to it."""
 
     ended: "asyncio.Future[ProviderError]"
-    """It gets its error when the operation is cancelled or times out, like a context in Go."""
+    """The error of an operation that is cancelled or times out, like a context in Go."""
 
     def status(self, line: str) -> None:
         """Show `line` beside the resource until the next one comes."""

@@ -75,7 +75,7 @@ def _with_keys(store: ClusterKeys, values: Mapping[str, str], api: str) -> Clust
 
 
 class _V2:
-    """It has keys, users and passwords of its own."""
+    """The v2 API, which has keys, users and passwords of its own."""
 
     name = V2
 

@@ -1,1 +1,1 @@
-"""These commands show whether Patroni still reaches etcd while the members change their TLS."""
+"""Commands that show whether Patroni still reaches etcd while the members change their TLS."""

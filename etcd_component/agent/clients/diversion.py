@@ -1,4 +1,4 @@
-"""This module makes Patroni try the other members, while this one stays ready to take it back.
+"""A diversion that makes Patroni try the other members, while this one can still take it back.
 
 When Patroni loses a connection, it connects to the same member again. Only if that attempt fails
 does it try the others, and if they all fail, it returns at once (`patroni/dcs/etcd.py`). So exactly
@@ -44,7 +44,7 @@ def _real_time_priority() -> Iterator[None]:
 
 
 class Diversion:
-    """This class diverts all addresses at once, and the connections of each one after another."""
+    """A diversion of all addresses at once, and of each one's connections one after another."""
 
     def __init__(self, connections: Callable[[], list[sockets.Socket]]) -> None:
         """`connections` lists those that are to be diverted, including new ones."""

@@ -112,14 +112,14 @@ class MachineUse(Enum):
 
     FREE = auto()
     OURS = auto()
-    """This instance is already installed."""
+    """A machine on which this instance is already installed."""
     NEVER_JOINED = auto()
     """A former instance with another name claimed the machine, but has no data here."""
     REMOVED = auto()
     """Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
     TAKES_PART = auto()
     UNKNOWN = auto()
-    """It may still matter."""
+    """A machine whose former instance may still matter."""
 
 
 def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineUse | MachineFinding:

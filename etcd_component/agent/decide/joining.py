@@ -34,14 +34,14 @@ class Observed:
     has_membership: bool = False
     """The membership file exists: it says how the member joins, or that it has joined."""
     has_joined: bool = False
-    """It has been a member of its cluster."""
+    """Whether it has been a member of its cluster."""
     has_left: bool = False
     has_begun: bool = False
     """etcd has written data here before."""
     is_blank: bool = False
-    """It started as a founder, and ended before its WAL had the list of voters."""
+    """Whether it started as a founder, and ended before its WAL had the list of voters."""
     was_joining: bool = False
-    """It was joining an existing cluster and has not finished."""
+    """Whether it was joining an existing cluster and has not finished."""
     owns_data: bool = False
     """The owner file in the data directory names this instance."""
     rejoin_done: int = 0
@@ -56,7 +56,7 @@ class Observed:
     founders: str = ""
     """Comma-separated `name=peer-url` pairs."""
     is_new: bool = False
-    """It is new to the stack, so its counters are inherited, and nobody has raised them for it."""
+    """Whether it is new to the stack, so its counters are inherited, and were not raised for it."""
     names_peers: bool = False
     rejoin: int = 0
     repair: int = 0
@@ -70,7 +70,7 @@ class Observed:
     may_wait: bool = True
     """Whether it may wait longer for a peer in a formed cluster."""
     began_with_others: bool = False
-    """It started with different founders than are declared now, and has not joined."""
+    """Whether it started with other founders than are declared now, and has not joined."""
     objection: str | None = None
     """Why a cluster may depend on that attempt, empty if none does; None if not checked yet."""
     verdict: str | None = None

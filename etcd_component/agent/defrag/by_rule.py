@@ -96,7 +96,7 @@ def _apply(run: Run, record: DefragRecord, *, backs_up: bool) -> None:
 
 
 def _observe(job: DefragJob, rule: Rule) -> DefragSituation:
-    """It needs no login, which would cost every member a password check each minute."""
+    """Observe without a login, which would cost every member a password check each minute."""
     has_alarm, now = space.has_alarm(job.client, job.own.client_url), time.time()
     return decide.DefragSituation(
         job.look(),

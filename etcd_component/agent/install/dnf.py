@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 CONFIGURATION = Path("/etc/dnf/dnf.conf")
 _NAME = "etcd"
 _OURS = "etc[d]"
-"""This pattern matches only `etcd`. Its spelling tells it from an exclusion of the user's."""
+"""A pattern that matches only `etcd`. Its spelling tells it from an exclusion of the user's."""
 _COMMENT = "# etcd-node excludes etcd, so that only `pulumi up` changes its version.\n"
 _OWN_LINE = f"excludepkgs={_OURS}\n"
 _OWN_TEXT = re.compile(

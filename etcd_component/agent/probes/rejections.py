@@ -1,4 +1,4 @@
-"""This module finds rejected logins, denied writes and failed handshakes in etcd's log.
+"""Rejected logins, denied writes and failed handshakes in etcd's log.
 
 etcd logs them as warnings, so a member with a higher log level or a log file shows none.
 """

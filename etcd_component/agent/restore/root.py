@@ -40,7 +40,7 @@ _FOR_EDITS = (
     *("--heartbeat-interval=10", "--election-timeout=100"),
     *("--quota-backend-bytes=-1", "--max-txn-ops=100000", "--max-request-bytes=67108864"),
 )
-"""It elects itself at once, and refuses nothing that the real member has accepted."""
+"""Flags with which etcd elects itself at once, and refuses nothing that the member accepted."""
 
 
 def keep_certificate(data: Path, root: Mapping[str, str]) -> None:

@@ -71,7 +71,7 @@ def _start(instance: Instance, client: EtcdClient) -> None:
 
 
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
-    """This member may have been stopped by a run before, and the others have come back since."""
+    """Refuse if there is a leader: the others may be back since a run stopped this member."""
     urls = {instance.client_url}
     for url in (instance.peer_url, *(peer.url for peer in record.peers(instance))):
         urls |= {

@@ -1,4 +1,4 @@
-"""This module asks the kernel whether a time service keeps the clock synchronized."""
+"""The kernel's word on whether a time service keeps the clock synchronized."""
 
 from __future__ import annotations
 

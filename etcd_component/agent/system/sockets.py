@@ -1,4 +1,4 @@
-"""This module lists and resets established TCP connections through sock_diag(7), as `ss` does.
+"""Established TCP connections, listed and reset through sock_diag(7), as `ss` does.
 
 It is fast enough to reset a connection during its TLS handshake, which a call of `ss` is not.
 """
@@ -19,13 +19,13 @@ _HEADER = struct.Struct("=IHH8x")
 
 
 class Socket(NamedTuple):
-    """This is the local end of a connection."""
+    """The local end of a connection."""
 
     local: tuple[str, int]
     remote: tuple[str, int]
     uid: int
     inode: int
-    """It is 0 until the server has accepted the connection."""
+    """The inode; 0 until the server has accepted the connection."""
     family: int
     identity: bytes
     """The kernel never gives a later connection the same one."""

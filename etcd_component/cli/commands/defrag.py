@@ -209,7 +209,7 @@ class _Sweep:
         self._show(self._call(member, "disarm", _WORK_SECONDS))
 
     def _try_to_disarm(self, member: DesiredMember) -> None:
-        """It stops no member, and is enough if only the one that is down was full."""
+        """Try to disarm, which stops no member, and suffices if only the one down was full."""
         with contextlib.suppress(InspectionError):
             self._show(self._call(member, "disarm", _LOOK_SECONDS))
 

@@ -1,4 +1,4 @@
-"""This module decides when the notes, warnings and summaries of a run are printed."""
+"""The rules for when the notes, warnings and summaries of a run are printed."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

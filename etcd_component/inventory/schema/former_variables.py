@@ -31,9 +31,9 @@ AMBIGUOUS: Final = frozenset({
     *("root_password", "backup", "restore", "repair", "clients", "quota", "ca_cert", "ca_key"),
     *("archive_url", "archive_file", "archive_sha256", "auth_token", "exporter_port"),
 })  # fmt: skip
-"""These count only on a member or in its cluster's group. Other groups have them for others."""
+"""Names that count only on a member or in its cluster's group. Other groups use them otherwise."""
 PLACES: Final = ("region", "site", "location", "datacenter", "data_center", "dc", "room")
-"""These name zones only if members differ in them. Pigsty's `region` chooses a mirror."""
+"""Variables that name zones only if members differ in them. Pigsty's `region` chooses a mirror."""
 
 
 def _of_environment(*names: str) -> tuple[str, ...]:

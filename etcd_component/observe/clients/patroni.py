@@ -1,4 +1,4 @@
-"""This module reads Patroni's keys for the checks, in the clusters where the edit could matter."""
+"""The reading of Patroni's keys for the checks, in the clusters where the edit could matter."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""This module reads Patroni's scopes for a review or a destroy."""
+"""The reading of Patroni's scopes for a review or a destroy."""
 
 from dataclasses import replace
 

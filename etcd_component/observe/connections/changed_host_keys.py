@@ -31,7 +31,7 @@ def _offered(hops: list[Login], trusted: Collection[str]) -> dict[tuple[str, int
 
 
 def _current_key(hop: Login) -> str | None:
-    """It tries the login first, because sshd counts a mere look at its key as a failed login."""
+    """Return the host's key. Try the login first: sshd counts a mere look as a failed login."""
     if not hop.host_key or kind_of(logins.problem(replace(hop, sudo=False))) is not Kind.HOST_KEY:
         return hop.host_key
     host = HostConfig(hop.host, hop.host, hop.port, hop.user)

@@ -1,1 +1,1 @@
-"""This package plans users, roles and logins, and finds what an update asks of clients."""
+"""The plan for users, roles and logins, and what an update asks of clients."""

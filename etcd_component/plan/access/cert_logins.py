@@ -1,4 +1,4 @@
-"""This module decides when a cluster can allow logins by certificate.
+"""The rules for when a cluster can allow logins by certificate.
 
 etcd then takes the common name of every trusted certificate for a login. An ordinary CA has named
 all its certificates, former generations included. So no member may ever have that setting and such

@@ -27,7 +27,7 @@ class ClientCommands:
     stack: str = ""
     """Without it, the command takes the selected stack."""
     cluster: str = ""
-    """It is empty for the only cluster of a stack."""
+    """The cluster's name; empty for the only cluster of a stack."""
 
     @classmethod
     def of(cls, stack: StackPlan, plan: ClusterPlan) -> Self:

@@ -1,4 +1,4 @@
-"""This module finds the rows of `advice.clients` that apply to an update."""
+"""The rows of `advice.clients` that apply to an update."""
 
 from collections.abc import Iterator, Sequence
 

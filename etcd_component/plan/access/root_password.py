@@ -1,4 +1,4 @@
-"""This module decides whether root's password changes, and refuses a change that cannot work."""
+"""The plan for root's password, and the refusal of a change that cannot work."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These values say what an update does to users, roles and logins, and what it asks of clients."""
+"""Values for what an update does to users, roles and logins, and what it asks of clients."""
 
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
@@ -39,11 +39,11 @@ class CertLoginsPlan:
     turns_on: bool
     turns_off: bool
     unfit_cas: tuple[Authority, ...]
-    """These declared CAs are not for logins, although a member allows such logins now."""
+    """The declared CAs that are not for logins, although a member allows such logins now."""
     beginning: tuple[str, ...]
-    """These clients begin to log in by certificate."""
+    """The clients that begin to log in by certificate."""
     ending: tuple[str, ...]
-    """These clients have logged in by certificate, and are removed or get a password."""
+    """The clients that have logged in by certificate, and are removed or get a password."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,13 +60,13 @@ class AccessPlan:
     dropped: tuple[AccessEntry, ...]
     """etcd deletes these users and roles, including a client's former user if its login changes."""
     switching_clients: tuple[Client, ...]
-    """These clients change from a password to a login by certificate, or back."""
+    """The clients that change from a password to a login by certificate, or back."""
     password_changes: tuple[str, ...]
-    """These existing users get another password. Root is not among them."""
+    """The existing users that get another password. Root is not among them."""
     has_uncompared_passwords: bool
     """The state does not reveal whether a configured password changes."""
     restricted_users: tuple[str, ...]
-    """These users stay, and lose a permission."""
+    """The users that stay, and lose a permission."""
     restricts_roles: bool
     """A role loses a permission or is removed. Unmanaged users may have it too."""
     switches_pruning: bool
@@ -83,10 +83,10 @@ class ClientNeed:
     users: tuple[str, ...]
     """The row concerns these users, or all if there is none."""
     clients: tuple[str, ...]
-    """These of them are declared as clients."""
+    """The users among them that are declared as clients."""
     kinds: frozenset[str]
     """The programs behind those users may be of these kinds."""
     delivered: tuple[Client, ...]
-    """These clients have `hosts`, and are among those users or take their place."""
+    """The clients that have `hosts`, and are among those users or take their place."""
     by_hand: frozenset[str]
     """The programs behind the other users may be of these kinds."""

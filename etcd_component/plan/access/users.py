@@ -1,4 +1,4 @@
-"""This module decides which users, roles and passwords an update changes."""
+"""The users, roles and passwords that an update changes."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any

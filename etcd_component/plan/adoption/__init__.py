@@ -1,1 +1,1 @@
-"""This package plans the adoption of a running cluster, and refuses the edits that it rules out."""
+"""The plan for the adoption of a running cluster, and refusals of the edits that it rules out."""

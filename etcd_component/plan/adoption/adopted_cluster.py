@@ -1,4 +1,4 @@
-"""This module plans an adoption, and completes the model from the inspection or the record."""
+"""The plan of an adoption, and the model as the inspection or the record completes it."""
 
 import json
 from collections.abc import Collection, Sequence

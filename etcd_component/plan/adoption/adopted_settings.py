@@ -1,4 +1,4 @@
-"""These checks cover a cluster that has no authentication, or lacks the key of its CA."""
+"""Checks for a cluster that has no authentication, or lacks the key of its CA."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta

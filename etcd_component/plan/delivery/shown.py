@@ -35,11 +35,11 @@ class Reason(Enum):
 
     NO_ANSWER = auto()
     UNLISTED = auto()
-    """It is a live member, and none of the client's servers was seen to run it."""
+    """A live member that none of the client's servers was seen to run."""
     UNKNOWN_SERVERS = auto()
     """Patroni's keys or the Outputs in `hosts` are unknown, so there may be further servers."""
     OUTDATED = auto()
-    """It lacks the successor, which the next update delivers."""
+    """A server or program that lacks the successor, which the next update delivers."""
     UNDELIVERABLE = auto()
     OVERRIDDEN = auto()
     NEEDS_RESTART = auto()

@@ -1,1 +1,1 @@
-"""This package decides what an update can take back after a destroy that has not finished."""
+"""The plan of what an update can take back after a destroy that has not finished."""

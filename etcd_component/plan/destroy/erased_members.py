@@ -1,4 +1,4 @@
-"""This module finds the members that an unfinished destroy has erased, and advises a recovery.
+"""The members that an unfinished destroy has erased, and the advice for a recovery.
 
 With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
 other nodes, and deletes the CA and root's password, so no update can continue that cluster. The

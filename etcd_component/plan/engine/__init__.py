@@ -1,1 +1,1 @@
-"""This package checks the use of Pulumi: options, saved plans, reviews and migrated states."""
+"""Checks of the use of Pulumi: options, saved plans, reviews and migrated states."""

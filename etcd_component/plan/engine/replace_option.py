@@ -1,4 +1,4 @@
-"""This module refuses unsafe uses of `--replace`, `--target-replace` and `pulumi state taint`.
+"""Refusals of unsafe uses of `--replace`, `--target-replace` and `pulumi state taint`.
 
 Pulumi replaces the single resource, which could uninstall a running member, and does not tell the
 program. So the program reads the command line of the `pulumi` that runs it, and the state.
@@ -21,7 +21,7 @@ class RefusedReplacement(InvalidInventory):
     """The first review of a run raises it for the whole stack, before any cluster is changed."""
 
     subject = ""
-    """It names the owners of the resources, such as `cluster a`, which may not be under review."""
+    """The owners of the resources, such as `cluster a`, which may not be under review."""
 
     @classmethod
     def of(cls, plan: StackPlan) -> Self:

@@ -1,4 +1,4 @@
-"""This module refuses a saved plan if an output has changed whose last value the plan assumed.
+"""The refusal of a saved plan if an output has changed whose last value the plan assumed.
 
 A plan cannot leave these values open. The engine would stop at the first resource that differs,
 when it has already changed others.

@@ -1,1 +1,1 @@
-"""This package plans the claims of machines, and checks those that are new, replaced or down."""
+"""The plan for the claims of machines, and checks of those that are new, replaced or down."""

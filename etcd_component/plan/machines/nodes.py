@@ -1,4 +1,4 @@
-"""This module decides how an update claims and prepares the machine of an instance."""
+"""The plan of how an update claims and prepares the machine of an instance."""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.resource_names import SERVICE_STEPS

@@ -1,4 +1,4 @@
-"""This module refuses members on replaced machines, and names the edit that brings them back."""
+"""Refusals of members on replaced machines, with the edit that brings them back."""
 
 from collections.abc import Container, Iterator, Mapping
 

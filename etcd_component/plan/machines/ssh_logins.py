@@ -12,7 +12,7 @@ _CURES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
-"""These fail in Pulumi's plugin too. Other failures may be those of the system's `ssh` alone."""
+"""Failures that Pulumi's plugin has too. Others may be those of the system's `ssh` alone."""
 
 
 def refused(plan: StackPlan) -> Iterator[Problem]:

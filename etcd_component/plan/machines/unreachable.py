@@ -1,4 +1,4 @@
-"""This module decides which machines an urgent update leaves out, because they are down.
+"""The machines that an urgent update leaves out, because they are down.
 
 Every rollout waits until all nodes have their files, so one machine that is down would keep the
 others from the quota that brings back writes. It would also keep the user of a removed client from

@@ -1,1 +1,1 @@
-"""This package plans which members found, join, restart, move or leave, and checks that."""
+"""The plan of which members found, join, restart, move or leave, and its checks."""

@@ -1,4 +1,4 @@
-"""This module plans the bootstrap, and the removal of instances that never joined."""
+"""The plan for the bootstrap, and for the removal of instances that never joined."""
 
 from dataclasses import replace
 

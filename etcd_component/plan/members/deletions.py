@@ -1,4 +1,4 @@
-"""These checks stop deletions. Pulumi runs those last, and only if the program succeeds."""
+"""Checks that stop deletions. Pulumi runs those last, and only if the program succeeds."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""This module decides which members join, restart, rejoin, move and leave."""
+"""The plan of which members join, restart, rejoin, move and leave."""
 
 from collections.abc import Mapping
 from types import MappingProxyType

@@ -1,4 +1,4 @@
-"""This module plans the moves of members to new addresses, and refuses those that would fail."""
+"""The plan for moves of members to new addresses, and refusals of those that would fail."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit

@@ -1,4 +1,4 @@
-"""This module finds the members that an update removes, and refuses unintended removals.
+"""The members that an update removes, and refusals of unintended removals.
 
 A renamed cluster is for Pulumi one that is destroyed and another that is new.
 """

@@ -1,1 +1,1 @@
-"""This package plans the monitor of a stack."""
+"""The plan for the monitor of a stack."""

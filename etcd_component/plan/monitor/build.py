@@ -1,4 +1,4 @@
-"""This module decides whether the monitor is installed, changed, moved or removed."""
+"""The decision whether the monitor is installed, changed, moved or removed."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final

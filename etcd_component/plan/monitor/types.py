@@ -1,4 +1,4 @@
-"""These values say what an update does to the monitor."""
+"""Values for what an update does to the monitor."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ class DeclaredMonitor:
     model: Monitor
     action: MonitorAction
     files: Mapping[str, str] = field(repr=False)
-    """It runs with these units, targets and rules, by file name."""
+    """The units, targets and rules that the monitor runs with, by file name."""
     first_address: str
     """Its claim identifies the machine by this address, also after a move. Empty if it is new."""
     ca_validity: Validity

@@ -1,1 +1,1 @@
-"""These modules find the edits that make Patroni demote a primary, and refuse or warn."""
+"""The edits that make Patroni demote a primary, with their refusals and warnings."""

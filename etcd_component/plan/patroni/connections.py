@@ -1,4 +1,4 @@
-"""This module finds the edits after which Patroni may not reach or trust the members."""
+"""The edits after which Patroni may not reach or trust the members."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These checks refuse an edit that is certain to demote a primary, and warn of one that may."""
+"""Checks that refuse an edit that is certain to demote a primary, and warn of one that may."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""This module finds the scopes whose logins an update cuts off.
+"""The scopes whose logins an update cuts off.
 
 The keys do not show which user Patroni is. So every user of etcd that can write a scope counts,
 declared or not. A user that the update creates does not, because Patroni cannot have it yet.
@@ -109,7 +109,7 @@ def _with_pending_password(plan: ClusterPlan) -> set[str]:
 
 
 class Logins:
-    """This class compares the users that etcd has with those that it has after the update."""
+    """A comparison of the users that etcd has with those that it has after the update."""
 
     def __init__(
         self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands, servers: Evidence

@@ -29,9 +29,9 @@ class Certain:
 
     cause: str
     repair: str
-    """These steps connect Patroni again after the update."""
+    """The steps that connect Patroni again after the update."""
     safe_way: str = ""
-    """These steps reach the same end without a gap. It is empty if only a pause helps."""
+    """The steps that reach the same end without a gap; empty if only a pause helps."""
     has_begun: bool = False
     """The cause is older than this update, which therefore is not refused."""
     safe_way_pauses: bool = False
@@ -43,7 +43,7 @@ class Possible:
     """The outcome depends on something that the keys do not show."""
 
     condition: str
-    """This clause follows "if"."""
+    """The clause that follows "if"."""
     check: str
     needs_writes: bool = False
     """Its steps pause Patroni or change its times, which etcd has to store."""

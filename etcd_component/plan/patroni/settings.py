@@ -1,4 +1,4 @@
-"""This module finds the releases, times and limits of etcd that a scope cannot work with."""
+"""The releases, times and limits of etcd that a scope cannot work with."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -29,7 +29,7 @@ _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
     "max-concurrent-streams": (range(1, 1000), "leaves it no stream"),
     "bcrypt-cost": (range(15, 32), "makes its logins time out"),
 }
-"""These values of an option have this effect on Patroni."""
+"""For each option, the values that affect Patroni, and their effect."""
 
 
 def may_matter(plan: ClusterPlan) -> bool:

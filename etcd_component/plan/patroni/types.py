@@ -25,9 +25,9 @@ class Departure:
     others: Mapping[str, Node | None] = field(repr=False)
     """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""
     founders: frozenset[str]
-    """These members have been there from the start, so Patroni knows their first endpoints."""
+    """The members that have been there from the start, so Patroni knows their first endpoints."""
     arriving: frozenset[str]
-    """These members get their endpoints earlier in the same update."""
+    """The members that get their endpoints earlier in the same update."""
     delays_cure: bool
     """A wait would hold back a step that ends an outage or brings back a spare voter."""
 
@@ -37,7 +37,7 @@ class Wait:
     """The time until Patroni is sure to know a member that stays."""
 
     seconds: int
-    """It is 0 if the update goes ahead although Patroni may know none."""
+    """The length of the wait; 0 if the update goes ahead although Patroni may know none."""
     subject: str
     """The step that waits, such as "the removal of etcd-1"."""
     text: str

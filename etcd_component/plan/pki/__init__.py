@@ -1,1 +1,1 @@
-"""This package plans CAs, certificates and revocations, and refuses edits that would break TLS."""
+"""The plan for CAs, certificates and revocations, and refusals of edits that would break TLS."""

@@ -1,4 +1,4 @@
-"""This module decides which steps of a CA rotation are complete, and which come too early.
+"""The steps of a CA rotation that are complete, and those that come too early.
 
 First all members trust the new CA too, then it signs all certificates, then the old CA is removed.
 Each step is one edit and one update.

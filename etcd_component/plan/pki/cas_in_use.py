@@ -1,4 +1,4 @@
-"""This module finds the CAs that a cluster relies on, wherever a rotation has stopped.
+"""The CAs that a cluster relies on, wherever a rotation has stopped.
 
 The records of completed steps do not show that: they stay until a later step is complete.
 """

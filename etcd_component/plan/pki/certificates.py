@@ -1,4 +1,4 @@
-"""This module decides which certificates an update issues, with which keys, and why."""
+"""The certificates that an update issues, with their keys and the reasons."""
 
 from collections.abc import Collection
 from dataclasses import dataclass

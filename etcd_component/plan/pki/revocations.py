@@ -1,4 +1,4 @@
-"""This module decides which certificates of clients are revoked after an update.
+"""The certificates of clients that are revoked after an update.
 
 A certificate names its user, and a new declaration or a restore brings that user back. So the
 removal of a client, or a change of its login, ends its certificates: they stay revoked for good.

@@ -1,4 +1,4 @@
-"""This module builds one remedy that leads from a cluster's present CAs to the declared ones."""
+"""The one remedy that leads from a cluster's present CAs to the declared ones."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""This module decides which CAs and which token key the members trust after an update."""
+"""The CAs and the token key that the members trust after an update."""
 
 from collections.abc import Mapping
 

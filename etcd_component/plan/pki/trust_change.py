@@ -1,4 +1,4 @@
-"""This module finds the voters that may fail a client's handshake after the update, but not before.
+"""The voters that may fail a client's handshake after the update, but not before.
 
 It compares with what each member has, so the answer holds for a half-done update too.
 """

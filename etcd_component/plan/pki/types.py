@@ -1,4 +1,4 @@
-"""These values say what an update does to CAs, certificates, revocations and token keys."""
+"""Values for what an update does to CAs, certificates, revocations and token keys."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ class Validity:
 
     hours: int
     hours_to_reissue: int
-    """This validity has the same days, and differs from the one in the state."""
+    """A validity that has the same days, and differs from the one in the state."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class TrustPlan:
     generated: tuple[GeneratedCa, ...]
     """The update registers these CAs. They include an expired one that it only unprotects."""
     for_logins: frozenset[Authority]
-    """These CAs give a common name only to certificates that are logins."""
+    """The CAs that give a common name only to certificates that are logins."""
     renewed: tuple[Authority, ...]
     added: tuple[Authority, ...]
     removed: tuple[Authority, ...]
@@ -58,7 +58,7 @@ class ExpiredCa:
     """The CA in use has expired, so members accept no new connection."""
 
     is_postdated: bool
-    """It is not valid yet instead, which has the same effect and the same cure."""
+    """Whether it is not valid yet instead, which has the same effect and the same cure."""
     is_replaced: bool
     """The update renews or replaces it."""
 
@@ -79,7 +79,7 @@ class RotationPlan:
     is_certified: bool
     """All members run with certificates afterwards."""
     signer: str
-    """This CA has then issued every certificate in use. Empty if no single CA has."""
+    """The CA that has then issued every certificate in use. Empty if no single CA has."""
     trusted: tuple[str, ...]
     """Every member then trusts these CAs. Empty if there is only one, or a member may not."""
 
@@ -90,9 +90,9 @@ class TrustChange:
 
     voters: tuple[str, ...] = ()
     at_install: tuple[str, ...] = ()
-    """These change with their certificate or revocation list, which etcd reads for each client."""
+    """Voters that change with their certificate or revocation list; etcd reads those per client."""
     at_restart: tuple[str, ...] = ()
-    """These change with their CAs or TLS options, which etcd reads only when it starts."""
+    """Voters that change with their CAs or TLS options, which etcd reads only when it starts."""
 
     @property
     def tries_new_files(self) -> bool:
@@ -165,7 +165,7 @@ class RevocationPlan:
     locked_out: tuple[str, ...]
     """The update revokes the current certificate of these declared clients."""
     incomplete_cas: tuple[int, ...]
-    """These generated CAs may have signed client certificates that the state has forgotten."""
+    """The generated CAs that may have signed client certificates that the state has forgotten."""
     may_miss_certificates: bool
     """Members trust such a CA, or an external one."""
 
@@ -176,7 +176,7 @@ class TokenKeyPlan:
 
     name: str
     public_key: str | None
-    """It is None if the update creates the key."""
+    """The public key; None if the update creates the key."""
     is_replaced: bool
 
 

@@ -1,4 +1,4 @@
-"""This module decides for how many hours a certificate or a CA is valid."""
+"""The number of hours for which a certificate or a CA is valid."""
 
 from typing import Final
 

@@ -1,1 +1,1 @@
-"""This package plans a restore, and the fencing of the machines that miss it."""
+"""The plan for a restore, and for the fencing of the machines that miss it."""

@@ -1,4 +1,4 @@
-"""This module warns of edits that weaken the fence against machines that missed a restore."""
+"""Warnings of edits that weaken the fence against machines that missed a restore."""
 
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit

@@ -1,4 +1,4 @@
-"""This module finds the machines that miss a restore, and decides when they may return."""
+"""The machines that miss a restore, and the rule for when they may return."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This module decides whether an update restores the cluster, and where that begins."""
+"""The decision whether an update restores the cluster, and where that begins."""
 
 import hashlib
 

@@ -1,4 +1,4 @@
-"""These checks refuse restores that could replace the wrong data, or leave two clusters serving."""
+"""Refusals of restores that could replace the wrong data, or leave two clusters serving."""
 
 from collections.abc import Iterator
 

@@ -1,1 +1,1 @@
-"""This package plans and checks changes of etcd's settings and version, zones and timers."""
+"""The plan and the checks for changes of etcd's settings and version, zones and timers."""

@@ -1,4 +1,4 @@
-"""This module decides which voters take a backup before an edit that is hard to undo."""
+"""The voters that take a backup before an edit that is hard to undo."""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.settings.types import BackupFirstPlan

@@ -1,4 +1,4 @@
-"""This module finds the settings of a cluster that an update changes."""
+"""The settings of a cluster that an update changes."""
 
 from etcd_component.model import Cluster, Instance, Settings
 from etcd_component.plan.pki import tls_options

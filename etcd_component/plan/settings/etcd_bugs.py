@@ -1,4 +1,4 @@
-"""These checks find the bugs of an etcd release that affect the users of a cluster."""
+"""Checks for the bugs of an etcd release that affect the users of a cluster."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This module decides how the timers for backups and defragmentation change."""
+"""The changes of the timers for backups and defragmentation."""
 
 from collections.abc import Mapping
 from typing import Any

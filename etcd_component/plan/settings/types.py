@@ -1,4 +1,4 @@
-"""These values say what an update does to settings, zones and timers, and if it backs up first."""
+"""Values for what an update does to settings, zones and timers, and if it backs up first."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -49,7 +49,7 @@ class SettingsPlan:
     exporters: Mapping[str, Switch | None]
     """Each instance that is not lost has an entry for its node metrics."""
     with_other_source: frozenset[str]
-    """These members keep their version, and check their binary against another source."""
+    """The members that keep their version, and check their binary against another source."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ class ZonesPlan:
     """The update assigns zones, and tells the nodes which voters to prefer as leader."""
 
     reassigned: tuple[str, ...]
-    """These instances get another zone."""
+    """The instances that get another zone."""
     changes_leader_zone: bool
     preferred_leaders: tuple[str, ...]
     """Lost voters stay in this list, so that marking one changes nothing on the other nodes."""
@@ -71,7 +71,7 @@ class TimerChange:
 
     switch: Switch | None
     settings: tuple[str, ...]
-    """These settings get a new value."""
+    """The settings that get a new value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +82,7 @@ class TimersPlan:
     defrag: TimerChange
     ends_encryption: bool
     unavailable_backups: tuple[str, ...]
-    """These voters are lost or removed, and with them the backups on their disks."""
+    """The voters that are lost or removed, and with them the backups on their disks."""
 
 
 @dataclass(frozen=True, slots=True)

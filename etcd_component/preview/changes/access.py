@@ -1,4 +1,4 @@
-"""These sentences say what an update does to users, roles, clients and passwords."""
+"""Sentences on what an update does to users, roles, clients and passwords."""
 
 from collections.abc import Iterator
 

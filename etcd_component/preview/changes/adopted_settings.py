@@ -1,4 +1,4 @@
-"""These sentences cover what an adoption leaves: authentication, certificates, Pigsty's paths."""
+"""Sentences on what an adoption leaves: authentication, certificates, Pigsty's paths."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These sentences say what an update does to CAs, certificates and token keys."""
+"""Sentences on what an update does to CAs, certificates and token keys."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These messages say what an update asks of clients."""
+"""Messages on what an update asks of clients."""
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""These sentences say what an update does to the instances of a cluster."""
+"""Sentences on what an update does to the instances of a cluster."""
 
 from collections.abc import Collection, Iterator
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""These sentences say what an update does to the monitor."""
+"""Sentences on what an update does to the monitor."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These sentences say that a proxy is set, changed or removed."""
+"""Sentences on a proxy that is set, changed or removed."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""These sentences say what a restore does to the data."""
+"""Sentences on what a restore does to the data."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

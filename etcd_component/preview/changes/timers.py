@@ -1,4 +1,4 @@
-"""These sentences say what an update does to backups and to defragmentation by rule."""
+"""Sentences on what an update does to backups and to defragmentation by rule."""
 
 from collections.abc import Iterator
 

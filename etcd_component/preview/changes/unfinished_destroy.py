@@ -1,4 +1,4 @@
-"""These sentences describe an update that takes back an unfinished destroy."""
+"""Sentences on an update that takes back an unfinished destroy."""
 
 from collections.abc import Iterator
 

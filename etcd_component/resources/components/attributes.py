@@ -41,7 +41,7 @@ class MadeFrom(Generic[Args_co]):
 
 
 class Attribute(Generic[_OfModel, _OfArguments]):
-    """This descriptor reads an attribute of the resources, as an Output if they wait for Inputs."""
+    """A descriptor for an attribute of the resources: an Output if they wait for Inputs."""
 
     def __set_name__(self, _: type, name: str) -> None:
         self._name = name

@@ -73,7 +73,7 @@ from etcd_component.state import formats
 
 
 class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
-    """This component runs an etcd cluster on Linux machines.
+    """An etcd cluster on Linux machines.
 
     Raft membership is the resource lifecycle: creating an instance joins it, updating it restarts
     it safely, deleting it removes the member. Of a cluster that is made from arguments, all
@@ -90,9 +90,9 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
     client_urls = Attribute[str, TextOutput]()
     """The voters have these client URLs, separated by commas."""
     endpoints = Attribute[list[str], ListOutput[str]]()
-    """This list has the `host:port` of each voter."""
+    """The `host:port` of each voter."""
     ca_cert = Always[pulumi.Output[str]]()
-    """This PEM text contains all trusted CAs."""
+    """All trusted CAs, as PEM text."""
     client = Attribute[Identity, KeyPairOutput]()
     """The administrator connects with this certificate and key."""
     clients = Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
@@ -106,9 +106,9 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
     They resolve once etcd accepts them.
     """
     user_passwords = Always[PasswordsOutput]()
-    """This one secret contains all of `passwords`."""
+    """All of `passwords` in one secret."""
     monitoring_client = Attribute[Identity, KeyPairOutput]()
-    """This certificate and key can read metrics. Without a password they allow nothing else."""
+    """A certificate and key that can read metrics. Without a password they allow nothing else."""
     monitoring = Always[DocumentOutput]()
     """Your own monitoring system can use these values and ready-made files."""
     monitored = Always[pulumi.Output[MonitoredCluster]]()

@@ -39,7 +39,7 @@ class MonitorArgs:
 
 
 class Monitor(pulumi.ComponentResource):
-    """This component runs VictoriaMetrics and vmalert on a machine of their own.
+    """VictoriaMetrics and vmalert on a machine of their own.
 
     It is installed after the clusters, so that a monitor that fails delays none of them.
     """

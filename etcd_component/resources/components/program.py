@@ -1,4 +1,4 @@
-"""This program runs a stack whose configuration has an inventory."""
+"""The program for a stack whose configuration has an inventory."""
 
 import os
 from collections.abc import Mapping, Sequence

@@ -1,1 +1,1 @@
-"""These modules control how Pulumi's engine orders, compares and stores resources."""
+"""Control over how Pulumi's engine orders, compares and stores resources."""

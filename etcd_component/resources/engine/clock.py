@@ -1,4 +1,4 @@
-"""This module reads the local clock as an output, so that a saved plan leaves the time open."""
+"""The local clock as an output, so that a saved plan leaves the time open."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""This module chooses the inputs of a Command so that Pulumi runs it again, or leaves it.
+"""The inputs of a Command that make Pulumi run it again, or leave it.
 
 The provider has one rule: it runs a Command again whenever any input differs from the state. A
 program cannot say "run this" or "leave that". So where the rule gives the wrong answer, a Command

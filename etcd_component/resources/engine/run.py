@@ -53,7 +53,7 @@ class EngineRun:
     waits: dict[str, Callable[[Sequence[Departure]], Wait | None]] = field(
         default_factory=dict, repr=False
     )
-    """It also leaves a function that asks the nodes how long some departures must wait."""
+    """The review's function that asks the nodes how long some departures must wait."""
     proven: dict[str, frozenset[str]] = field(default_factory=dict)
     """By cluster, the prefixes of the scopes whose servers are ready for its change of TLS."""
     comparisons: list[Callable[[], tuple[str, bool]]] = field(default_factory=list, repr=False)

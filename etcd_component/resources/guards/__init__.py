@@ -1,1 +1,1 @@
-"""These guards protect members and their data while the engine runs, even without a review."""
+"""Guards that protect members and their data while the engine runs, even without a review."""

@@ -26,7 +26,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 
 _SECONDS = 150
-"""This timeout exceeds the time limit of `hold`."""
+"""A timeout that exceeds the time limit of `hold`."""
 
 
 def before(

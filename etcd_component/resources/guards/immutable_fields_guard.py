@@ -1,4 +1,4 @@
-"""This guard stops a member that contradicts its origin, even if no review could read that."""
+"""The guard that stops a member that contradicts its origin, even if no review could read that."""
 
 from collections.abc import Sequence
 

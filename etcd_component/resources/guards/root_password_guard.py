@@ -1,4 +1,4 @@
-"""This guard checks root's passwords as the engine returns them, so it works without a review."""
+"""The guard that checks root's passwords as the engine returns them, so it needs no review."""
 
 from collections.abc import Mapping
 

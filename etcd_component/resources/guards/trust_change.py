@@ -1,4 +1,4 @@
-"""This guard holds back a member's step until Patroni is seen to survive the members before it.
+"""The guard that holds back a member's step until Patroni is seen to survive those before it.
 
 The check is no Command and changes no input, so it restarts nothing and saved plans hold.
 """
@@ -20,7 +20,7 @@ from etcd_component.status.trust_change.watch import TrustChangeWatch
 
 
 class TrustGuard:
-    """This class guards the restarts of a cluster or the installation of its certificates."""
+    """The guard of a cluster's restarts, or of the installation of its certificates."""
 
     def __init__(self, context: ClusterContext, *, restarts: bool) -> None:
         """The guard does nothing in a preview, or if Patroni has no other voter to use."""

@@ -1,1 +1,1 @@
-"""These modules show warnings, errors and the summary while Pulumi runs."""
+"""The warnings, errors and summary that are shown while Pulumi runs."""

@@ -1,4 +1,4 @@
-"""This module ends an update with what has happened to PostgreSQL.
+"""The closing lines of an update on what has happened to PostgreSQL.
 
 It compares after the deletions, because those remove users and members. No resource waits for it.
 """

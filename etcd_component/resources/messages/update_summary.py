@@ -1,4 +1,4 @@
-"""This module shows the summary of an update for each cluster."""
+"""The summary of an update for each cluster."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any

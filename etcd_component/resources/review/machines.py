@@ -1,4 +1,4 @@
-"""This module identifies the machines of an update, waits for their boot, and tries logins."""
+"""The identification of an update's machines, the wait for their boot, and the trial of logins."""
 
 import asyncio
 import hashlib

@@ -201,7 +201,7 @@ class UpdateReview:
 
 
 class Review(UpdateReview):
-    """This review runs as soon as it is created, as released programs expect.
+    """A review that runs as soon as it is created, as released programs expect.
 
     An `EtcdCluster` reviews itself. One review of several clusters refuses before any of them is
     changed: create it before they are registered, and call `finish` after.

@@ -1,1 +1,1 @@
-"""These modules register the resources of a plan. They read no record of the last update."""
+"""The registration of a plan's resources. No module here reads a record of the last update."""

@@ -1,4 +1,4 @@
-"""These resources record an adoption and finish it."""
+"""The resources that record an adoption and finish it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict

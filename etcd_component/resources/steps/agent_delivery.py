@@ -1,4 +1,4 @@
-"""These steps upload the agent to a machine, and run it once to claim that machine."""
+"""The steps that upload the agent to a machine, and run it once to claim that machine."""
 
 import re
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""These resources issue a client's certificate, and keep the serial numbers of all former ones."""
+"""The resources that issue a client's certificate, and keep all former serial numbers."""
 
 from collections.abc import Sequence
 
@@ -13,7 +13,7 @@ from etcd_component.resources.steps.pki import Identity, Pki, Revoked
 
 
 class ClientCertificates(pulumi.ComponentResource):
-    """This component holds the certificates of a declared client.
+    """The component that holds the certificates of a declared client.
 
     etcd revokes by serial number, and a renewed certificate gets another one while the former is
     still valid. So the serial numbers of all generations are kept while the client is declared.
@@ -21,7 +21,7 @@ class ClientCertificates(pulumi.ComponentResource):
     """
 
     revoked: pulumi.Output[list[Revoked]]
-    """This list has every certificate of the client's revoked generations."""
+    """Every certificate of the client's revoked generations."""
 
     def __init__(self, args: Model, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> None:
         """Register the serial numbers of all generations but the current one."""

@@ -1,4 +1,4 @@
-"""This module registers the resources of one cluster, in the order of an update."""
+"""The resources of one cluster, registered in the order of an update."""
 
 import hashlib
 from collections.abc import Mapping, Sequence
@@ -39,12 +39,12 @@ from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 
 
 class ClusterResources:
-    """This class registers the children of an `EtcdCluster`, which documents the attributes."""
+    """The children of an `EtcdCluster`, which documents the attributes."""
 
     steps: Sequence[pulumi.Resource]
-    """These resources succeed in a complete update."""
+    """The resources that succeed in a complete update."""
     settled: pulumi.Input[Sequence[pulumi.Resource]]
-    """These lasting steps resolve once the update has placed the leader, and members may leave."""
+    """Lasting steps that resolve once the update has placed the leader, and members may leave."""
 
     def __init__(
         self,

@@ -19,7 +19,7 @@ class ClusterContext:
     plan: ClusterPlan
     pki: Pki
     owner_record: pulumi.Stash
-    """This Stash holds `owner`. All nodes depend on it, so it is deleted only with the cluster."""
+    """The Stash with `owner`. All nodes depend on it, so it is deleted only with the cluster."""
     root: RootCredentials
     now: pulumi.Output[int]
     """`clock.read` provides this time, in seconds since 1970."""

@@ -1,4 +1,4 @@
-"""This module records the machines that missed a restore, in the state and on the nodes."""
+"""The record of the machines that missed a restore, in the state and on the nodes."""
 
 from dataclasses import astuple
 

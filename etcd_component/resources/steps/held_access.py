@@ -19,7 +19,7 @@ from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
 
 _SECONDS = 150
-"""This timeout exceeds the time limit of the agent's commands."""
+"""A timeout that exceeds the time limit of the agent's commands."""
 
 
 class HeldAccess:

@@ -25,7 +25,7 @@ from etcd_component.state import results
 from etcd_component.status.collect import nodes
 
 _SECONDS = 90
-"""This timeout exceeds the time limit of `place-leader`."""
+"""A timeout that exceeds the time limit of `place-leader`."""
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:

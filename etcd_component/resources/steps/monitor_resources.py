@@ -1,4 +1,4 @@
-"""These resources install and start the monitor, in the order of an update."""
+"""The resources that install and start the monitor, in the order of an update."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -23,7 +23,7 @@ from etcd_component.shared.protocol.sections import join_sections
 
 
 class MonitorResources:
-    """This class registers the children of a `Monitor`."""
+    """The children of a `Monitor`."""
 
     values: Sequence[str | pulumi.Output[str]]
     """Users reach the monitor with this URL, CA, user and password."""

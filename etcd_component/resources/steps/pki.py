@@ -1,4 +1,4 @@
-"""These resources are the CAs, certificates and keys of clusters and of the monitor."""
+"""The CAs, certificates and keys of clusters and of the monitor, as resources."""
 
 import base64
 from collections.abc import Sequence
@@ -53,10 +53,10 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Revoked:
-    """This value identifies a revoked certificate."""
+    """The identity of a revoked certificate."""
 
     label: str
-    """It is `CLIENT:GENERATION`, or empty if the certificate was revoked by serial number."""
+    """`CLIENT:GENERATION`, or empty if the certificate was revoked by serial number."""
     serial: str
     """The serial number has the same format as in `Identity`."""
 
@@ -72,16 +72,16 @@ class _Authority:
 
 
 class Pki(pulumi.ComponentResource):
-    """This component holds a cluster's CAs, generated once or external, and issues certificates."""
+    """A cluster's CAs, generated once or external, as a component that issues certificates."""
 
     bundle: pulumi.Output[str]
-    """This PEM text contains the certificates of all trusted CAs."""
+    """The certificates of all trusted CAs, as PEM text."""
     token_key: tls.PrivateKey | None = None
     """All members sign and verify tokens with it. It is None unless `etcd_auth_token` is `jwt`."""
     revoked: pulumi.Output[list[str]]
     """A preview and the result of a node list the revocations under these names."""
     crl: pulumi.Output[str]
-    """This certificate revocation list has all revocations, as DER in base64."""
+    """The certificate revocation list with all revocations, as DER in base64."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""These steps restore the whole cluster, once for each number of `etcd_restore`.
+"""The steps that restore the whole cluster, once for each number of `etcd_restore`.
 
 One member, the seed, restores the backup while the cluster serves. Then the others stop, the seed
 switches to the restored data, and the others join it as new members. They do not restore the backup

@@ -1,4 +1,4 @@
-"""This module passes Patroni's current keys from the stopped members to the seed of a restore.
+"""The passing of Patroni's current keys from the stopped members to the seed of a restore.
 
 The seed may have fallen behind, or be a new machine. The keys may hold passwords, so the program
 passes them over SSH itself: the input and the output of a Command would be in the state.

@@ -1,4 +1,4 @@
-"""These resources keep root's password, generated or configured, for each generation.
+"""The resources that keep root's password, generated or configured, for each generation.
 
 To change it, a run needs the password before: it logs in with that one.
 """
@@ -27,7 +27,7 @@ class RootCredentials:
     has the new one.
     """
     stash: pulumi.Resource
-    """This Stash keeps the password."""
+    """The Stash that keeps the password."""
 
 
 def root_credentials(

@@ -1,1 +1,1 @@
-"""These mocks answer for the providers in the tests of a user's program."""
+"""The mocks that answer for the providers in the tests of a user's program."""

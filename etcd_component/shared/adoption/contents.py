@@ -18,7 +18,7 @@ class Query:
     """What to read, which goes to standard input as JSON."""
 
     root_passwords: tuple[str, ...] = field(default=(), repr=False)
-    """They are tried in order, and only if etcd asks for a login."""
+    """The passwords that are tried in order, and only if etcd asks for a login."""
     cluster: str = ""
     """The cluster of etcd-node to read; empty for all etcds that etcd-node did not install."""
 

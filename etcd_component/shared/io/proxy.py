@@ -104,7 +104,7 @@ class Proxy:
             raise self._refusal(response.status, server)
 
     def _refusal(self, status: int, server: str) -> ProxyError:
-        """It does not quote the proxy, whose error page may repeat the headers of the request."""
+        """Return the error without the proxy's words, which may repeat the request's headers."""
         # Tinyproxy answers a wrong password with 401.
         if status in {http.client.PROXY_AUTHENTICATION_REQUIRED, http.client.UNAUTHORIZED}:
             problem = "rejects the login" if self.login else "requires a login"

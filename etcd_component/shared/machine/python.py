@@ -1,7 +1,7 @@
 """The Pythons that can run the agent."""
 
 MINORS = ".15 .14 .13 .12 .11 .10 .9"
-"""These suffixes are tried after `python3`, which stays 3.6 on RHEL 8 beside a newer one."""
+"""The suffixes that are tried after `python3`, which stays 3.6 on RHEL 8 beside a newer one."""
 
 TRIAL = "import sys,_ssl;sys.exit(sys.version_info<(3,9))"
 """A program that fails in an unusable Python. One built by hand may outlive its OpenSSL."""

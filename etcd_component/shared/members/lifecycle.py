@@ -6,7 +6,7 @@ NOT_JOINED = "not-joined"
 JOINING = "joining"
 JOINED = "joined"
 LOST = "lost"
-"""It was a member of its cluster, but its data is gone."""
+"""An instance that was a member of its cluster, but whose data is gone."""
 REMOVED = "removed"
 """Its cluster has removed it."""
 

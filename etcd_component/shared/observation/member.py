@@ -73,7 +73,7 @@ class ObservedMember:
     is_learner: bool = False
     """By its own account, which is all there is without a member list."""
     in_use: int = 0
-    """It may be too high after a compaction: etcd updates it with later writes."""
+    """The size in use. It may be too high after a compaction: etcd updates it with later writes."""
     quota: int = 0
     revision: int = 0
     compacted: int = 0

@@ -100,7 +100,7 @@ ROLLING = (
     Operation.CERT_LOGINS,
     Operation.ADOPTION,
 )
-"""They stop one healthy voter after another."""
+"""The operations that stop one healthy voter after another."""
 
 DETAILS = (
     Operation.CLAIM,

@@ -17,9 +17,9 @@ class Outcome(Enum):
 
     GO_ON = "go on"
     TAKE_BACK = "take that back"
-    """It goes on, and undoes what is under way."""
+    """The request goes on, and undoes what is under way."""
     FINISH_FIRST = "finish that first"
-    """It is refused until what is under way has finished."""
+    """The request is refused until what is under way has finished."""
     REFUSE = "refuse"
 
 

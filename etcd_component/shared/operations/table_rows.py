@@ -84,7 +84,7 @@ REPLACE_EXPIRED_CA = Remedy(
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
 _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE)
-"""They may start a member, which becomes ready only once it has connected to its peers."""
+"""Operations that may start a member, which is ready only once it has connected to its peers."""
 _HALF_DONE_OR_BEGINNING = (OperationStage.PRESENT, OperationStage.BEGINNING)
 
 _TROUBLES = (

@@ -1,1 +1,1 @@
-"""This room reads the keys of Patroni, and says what they show about PostgreSQL."""
+"""The keys of Patroni, and what they show about PostgreSQL."""

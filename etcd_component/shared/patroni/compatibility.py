@@ -1,4 +1,4 @@
-"""These rules say whether the release and the times of a Patroni suit an etcd."""
+"""The rules for whether the release and the times of a Patroni suit an etcd."""
 
 from __future__ import annotations
 

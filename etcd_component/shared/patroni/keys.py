@@ -1,4 +1,4 @@
-"""This module tells Patroni's keys from those of other programs, which may have the same names.
+"""The rules that tell Patroni's keys from those of other programs, which may have the same names.
 
 Source: `patroni/dcs/__init__.py`.
 """
@@ -56,7 +56,7 @@ def by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 
 def is_proven(keys: Mapping[str, str]) -> bool:
-    """It takes a member, a system ID of PostgreSQL, or two other values in Patroni's format."""
+    """Return whether there is a member, PostgreSQL's system ID, or two other values of Patroni."""
     return (
         any(_is_member(value) for name, value in keys.items() if name.startswith(MEMBERS))
         or bool(re.fullmatch(_SYSTEM_ID, keys.get("initialize", "")))

@@ -1,4 +1,4 @@
-"""This module turns Patroni's keys into scopes.
+"""The parser that turns Patroni's keys into scopes.
 
 A value may hold a password or junk, so only names, states and numbers are taken from it.
 """

@@ -1,4 +1,4 @@
-"""This module reads all scopes of a running cluster, for the agent, the status and the review."""
+"""The reader of all scopes of a running cluster, for the agent, the status and the review."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""This module proves from two readings that a member of a scope has reached etcd between them.
+"""The proof from two readings that a member of a scope has reached etcd between them.
 
 One reading cannot: a key outlives its Patroni by `ttl`, and a new leader of etcd refreshes all
 leases as if they had been renewed.

@@ -1,4 +1,4 @@
-"""These types describe a cluster of Patroni, which it calls a scope, as its keys in etcd show it.
+"""Types for a cluster of Patroni, which it calls a scope, as its keys in etcd show it.
 
 They hold no value that may contain a password. Each text but `Scope.prefix` is short and printable.
 """
@@ -34,7 +34,7 @@ class Server:
     role: str = ""
     state: str = ""
     timeline: int = 0
-    """It is 0 if unknown."""
+    """PostgreSQL's timeline; 0 if unknown."""
     hosts: tuple[str, ...] = ()
     """Its REST API and its PostgreSQL advertise these names or addresses."""
     lease: int = 0
@@ -49,10 +49,10 @@ class Server:
 
 @dataclass(frozen=True)
 class Scope:
-    """This is a scope, or one group of a Citus cluster."""
+    """A scope, or one group of a Citus cluster."""
 
     prefix: str
-    """It looks like /service/main/, or /service/main/0/ for a group."""
+    """A prefix like /service/main/, or /service/main/0/ for a group."""
     api: str = V3
     servers: tuple[Server, ...] = ()
     leader: str = ""
@@ -67,7 +67,7 @@ class Scope:
     synchronous: tuple[str, ...] = ()
     """The last leader and its synchronous standbys have these slot names."""
     is_standby: bool = False
-    """It replicates from another cluster. It then elects no leader while it is paused."""
+    """Whether it replicates from another cluster. It then elects no leader while it is paused."""
     name: str = ""
     """Messages call it `main`, a group `main/0`, and `/service/main` if the name is not unique."""
     loop_wait: int = 10
@@ -128,7 +128,7 @@ class ScopesReading:
     ended: float = 0
     """The leases were queried between these two values of `time.monotonic`."""
     skipped: tuple[str, ...] = ()
-    """These prefixes have too many foreign keys to list, and may hide an undeclared scope."""
+    """The prefixes that have too many foreign keys to list, and may hide an undeclared scope."""
 
     @property
     def doubt(self) -> str:

@@ -18,7 +18,7 @@ from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.shared.patroni import keys
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
-"""It calls a method of etcd's gateway as root, and returns the answer or raises ApiError."""
+"""A call of a method of etcd's gateway as root, which returns the answer or raises ApiError."""
 
 PAGE = 5000
 """An answer has at most so many keys."""

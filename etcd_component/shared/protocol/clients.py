@@ -11,7 +11,7 @@ LOOK = "look"
 RECONNECT = "reconnect"
 """The member resets the connections of some hosts, so that they make a new handshake."""
 DIVERT = "divert"
-"""It also resets each first attempt to reconnect, so that Patroni tries the other members."""
+"""A reset also of each first attempt to reconnect, so that Patroni tries the other members."""
 
 
 @dataclass(frozen=True)
@@ -29,11 +29,11 @@ class Handshakes:
     """A member has seen this of some hosts, which appear under the names that it was given."""
 
     rejected: tuple[Rejection, ...] = ()
-    """These handshakes have failed since it last started or got new certificates."""
+    """The handshakes that have failed since the member last started or got new certificates."""
     rejected_before: tuple[Rejection, ...] = ()
-    """These have failed in the minutes before that."""
+    """The handshakes that have failed in the minutes before that."""
     connected: tuple[str, ...] = ()
     returned: tuple[str, ...] = ()
-    """These hosts came straight back after it had diverted them."""
+    """The hosts that came straight back after the member had diverted them."""
     fault: str = ""
-    """It could not list or reset connections for this reason."""
+    """The reason why the node could not list or reset connections."""

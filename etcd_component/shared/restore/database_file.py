@@ -193,7 +193,7 @@ class _Reader:
                 yield key, size, revision[17:] == b"t"
 
     def keys(self, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
-        """This runs while a cluster is down, so it reads whole pages and decodes few revisions."""
+        """Return the wanted keys. The cluster is down, so read whole pages and decode little."""
         bucket = self._buckets(self._meta()[0]).get(b"key")
         found, seen = {}, set()
         for page, count in self._leaves(self._root(bucket), set()) if bucket else ():

@@ -1,4 +1,4 @@
-"""This module decides what a restore does with each of Patroni's keys.
+"""The decision on what a restore does with each of Patroni's keys.
 
 Patroni takes its keys for the present. A replica that `leader` names promotes itself without an
 election, an old `config` ends a pause, and an old `sync` admits a replica that lacks commits. So
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     """By prefix, such as /service/main/, the values by the rest of their keys."""
 
 DECISIVE = ("config", "sync", "initialize")
-"""These do harm if they lack even the last write."""
+"""The keys that do harm if they lack even the last write."""
 LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
-"""These keep their current values. `leader` and `failover` would decide an election."""
+"""The keys that keep their current values. `leader` and `failover` would decide an election."""
 _IN_KEY = re.compile(f"/(?:{MEMBERS}|(?:{'|'.join(NAMES)})(?![ -~]))".encode())
 """A name ends its key. In a page, a field's tag or a revision follows; neither is printable."""
 _MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "standby_cluster"}

@@ -1,1 +1,1 @@
-"""This package reads what the stack declares, and queries its members and nodes."""
+"""The reading of what the stack declares, and the queries of its members and nodes."""

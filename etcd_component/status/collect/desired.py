@@ -94,7 +94,7 @@ class DesiredMember:
     awaits_preflight: bool = False
     """Whether an update has reached its machine, but has not claimed it."""
     former_url: str = ""
-    """It may still serve clients here, because a change of its port is half done."""
+    """The URL at which it may still serve clients, because a change of its port is half done."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ _READ: Final = f'journalctl -qa -o cat -t {JOURNAL_TAG} --since "@$start" _UID=0
 _SCRIPT: Final = (
     f"start=$(date +%s.%N); echo {_READY}; {_READ} -f & cat; kill $!; journalctl --sync; {_READ}"
 )
-"""It follows until its input ends. Then it reads all again, as `-f` may lag behind."""
+"""A script that follows until its input ends. Then it reads all again, as `-f` may lag behind."""
 
 
 class Follower:

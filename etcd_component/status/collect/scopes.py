@@ -1,4 +1,4 @@
-"""This module reads Patroni's scopes from this machine, with the credentials in the state."""
+"""The reading of Patroni's scopes from this machine, with the credentials in the state."""
 
 import contextlib
 import queue

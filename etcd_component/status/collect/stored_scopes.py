@@ -1,4 +1,4 @@
-"""This module gets Patroni's last keys from the nodes' disks while etcd has no quorum."""
+"""Patroni's last keys, read from the nodes' disks while etcd has no quorum."""
 
 from collections.abc import Mapping
 from functools import partial

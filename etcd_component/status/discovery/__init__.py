@@ -1,1 +1,1 @@
-"""This package examines machines without a state, for an inspection, an adoption or a migration."""
+"""The examination of machines without a state, for an inspection, an adoption or a migration."""

@@ -19,7 +19,7 @@ class ScopeMove:
     old: Sequence[Scope]
     """At least one: its keys may exist in both APIs."""
     new: Scope
-    """It has nothing but its prefix if the new cluster lacks it."""
+    """The scope in the new cluster; nothing but its prefix if that cluster lacks it."""
     expected: int | None = None
     """The number of its members, if the user has given it; 0 for a scope that is out of use."""
     missing_client: str = ""

@@ -1,1 +1,1 @@
-"""This pure package declares the types of findings, and finds them. `finders` has the list."""
+"""The types of findings, and the pure functions that find them. `finders` has the list."""

@@ -1,4 +1,4 @@
-"""This module finds the newest backups that the nodes remember, and reports outdated ones."""
+"""The newest backups that the nodes remember, and findings on outdated ones."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

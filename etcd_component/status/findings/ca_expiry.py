@@ -1,4 +1,4 @@
-"""This module finds a CA that will expire before the certificates that depend on it."""
+"""Findings on a CA that will expire before the certificates that depend on it."""
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

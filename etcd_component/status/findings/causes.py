@@ -1,4 +1,4 @@
-"""This module turns the causes that the nodes' readings show into findings."""
+"""Findings from the causes that the nodes' readings show."""
 
 from collections.abc import Iterator
 from dataclasses import replace

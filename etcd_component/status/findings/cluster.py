@@ -1,4 +1,4 @@
-"""This module finds problems of a cluster as a whole: authentication, alarms, users and roles."""
+"""Findings on a cluster as a whole: authentication, alarms, users and roles."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""This module reports what the timers of `etcd_defrag` did last, and their problems."""
+"""Findings on what the timers of `etcd_defrag` did last, and on their problems."""
 
 from collections.abc import Iterable, Iterator
 

@@ -1,4 +1,4 @@
-"""This module finds disks that are nearly full, and backups that outgrow their disk."""
+"""Findings on disks that are nearly full, and on backups that outgrow their disk."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This pure module finds the edit that corrects a version or a quota which the nodes refuse."""
+"""The edit that corrects a version or a quota which the nodes refuse. No input or output."""
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.shared.members import version

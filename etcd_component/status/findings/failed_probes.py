@@ -1,4 +1,4 @@
-"""This module finds nodes whose report is incomplete."""
+"""Findings on nodes whose report is incomplete."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This module finds a node's files and helper units that differ from the stack's."""
+"""Findings on a node's files and helper units that differ from the stack's."""
 
 import base64
 import difflib

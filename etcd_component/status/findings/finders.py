@@ -1,4 +1,4 @@
-"""This module lists all functions that find things. A test fails for one that is missing here."""
+"""The list of all functions that find things. A test fails for one that is missing here."""
 
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum, auto
@@ -29,15 +29,15 @@ class FinderStage(Enum):
     """The stage decides when a function runs, and so which filters see its findings."""
 
     HEALTH = auto()
-    """This stage runs first, for a formed cluster. A new function almost always belongs here."""
+    """The first stage, for a formed cluster. A new function almost always belongs here."""
     UNFORMED = auto()
-    """This stage replaces HEALTH and RESTORE while the state has no complete cluster."""
+    """The stage that replaces HEALTH and RESTORE while the state has no complete cluster."""
     RESTORE = auto()
-    """This stage runs after a restore has hidden the findings that it explains."""
+    """The stage after a restore has hidden the findings that it explains."""
     UNFINISHED = auto()
-    """This stage runs after all hiding, because its advice depends on the remaining findings."""
+    """The stage after all hiding, because its advice depends on the remaining findings."""
     SPLIT_BRAIN = auto()
-    """This stage runs last, so that no filter changes its advice."""
+    """The last stage, so that no filter changes its advice."""
 
 
 FINDERS: Mapping[FinderStage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {

@@ -1,4 +1,4 @@
-"""This pure module finds backups that are dated in the future.
+"""Findings on backups that are dated in the future. No input or output.
 
 A deletion is advised only if the node's clock, this machine's and the majority all say so.
 """

@@ -1,4 +1,4 @@
-"""This module finds members that hold acknowledged writes which the others lost."""
+"""Findings on members that hold acknowledged writes which the others lost."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This module finds problems of members in what they and their cluster answer."""
+"""Findings on members, from what they and their cluster answer."""
 
 import shlex
 import ssl

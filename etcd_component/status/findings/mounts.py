@@ -1,4 +1,4 @@
-"""This module finds disks that are not mounted, and data that a mount hides."""
+"""Findings on disks that are not mounted, and on data that a mount hides."""
 
 import shlex
 from collections.abc import Iterator

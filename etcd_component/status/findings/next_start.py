@@ -1,4 +1,4 @@
-"""This pure module finds members that run, but could not start again."""
+"""Findings on members that run, but could not start again. No input or output."""
 
 from collections.abc import Iterator, Sequence
 

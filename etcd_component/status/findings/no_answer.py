@@ -1,4 +1,4 @@
-"""This pure module reports members and nodes that do not answer."""
+"""Findings on members and nodes that do not answer. No input or output."""
 
 from collections.abc import Iterator
 

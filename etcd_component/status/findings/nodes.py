@@ -1,4 +1,4 @@
-"""This module finds problems of an inspected node: its claim, data, files and units."""
+"""Findings on an inspected node: its claim, data, files and units."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This module finds an unfinished restore, and members that still have the former data."""
+"""Findings on an unfinished restore, and on members that still have the former data."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit

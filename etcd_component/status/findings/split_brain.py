@@ -1,4 +1,4 @@
-"""This pure module reports a split brain, and lists the steps that keep each of its sides."""
+"""Findings on a split brain, with the steps that keep each of its sides. No input or output."""
 
 import shlex
 from collections.abc import Iterable, Iterator, Sequence

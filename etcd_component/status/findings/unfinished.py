@@ -1,4 +1,4 @@
-"""This module finds half-done operations, and says how to finish or undo them."""
+"""Findings on half-done operations, with the ways to finish or undo them."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -38,7 +38,7 @@ UNFINISHED = {
 }
 
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
-"""These operations concern only some members."""
+"""The operations that concern only some members."""
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", EditKind.REVERT))
 _ADOPT = Remedy(

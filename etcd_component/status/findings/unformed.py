@@ -1,4 +1,4 @@
-"""This module finds what keeps a cluster from forming. Its members cannot be queried yet."""
+"""Findings on what keeps a cluster from forming. Its members cannot be queried yet."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This pure module finds problems of etcd's systemd unit. The remedy depends on the evidence."""
+"""Findings on etcd's systemd unit, whose remedy depends on the evidence. No input or output."""
 
 import re
 from collections.abc import Iterator
@@ -69,7 +69,7 @@ _ON_THE_NODE = {
 }
 """No update removes these errors of etcd, so each has its own cure."""
 _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
-"""These errors of etcd concern files that a repair rewrites. The facts show no damaged key."""
+"""etcd's errors about files that a repair rewrites. The facts show no damaged key."""
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
 """etcd logs these errors if its data differs from the others', whichever side has lost writes."""
 

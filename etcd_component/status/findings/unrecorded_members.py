@@ -1,4 +1,4 @@
-"""This pure module finds members that the state lacks, or has under another number.
+"""Findings on members that the state lacks, or has under another number. No input or output.
 
 They may be the stack's own: an older state was imported, or a removal had `retain_on_delete`.
 """

@@ -1,4 +1,4 @@
-"""This module finds a leader outside its preferred zone."""
+"""Findings on a leader outside its preferred zone."""
 
 from collections.abc import Iterator
 

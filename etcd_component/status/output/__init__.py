@@ -1,1 +1,1 @@
-"""This pure package renders reports as text and JSON, and the summary after an update."""
+"""Pure functions that render reports as text and JSON, and the summary after an update."""

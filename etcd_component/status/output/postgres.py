@@ -1,4 +1,4 @@
-"""This pure module words the report on PostgreSQL, which stays short with any number of scopes."""
+"""Pure wording of the report on PostgreSQL, which stays short with any number of scopes."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""This pure module says what an update has done to PostgreSQL, and what a destroy would do."""
+"""Pure functions that say what an update has done to PostgreSQL, and what a destroy would do."""
 
 import math
 import time

@@ -1,4 +1,4 @@
-"""This pure module aligns the columns of a table."""
+"""Pure functions that align the columns of a table."""
 
 from collections.abc import Collection, Iterator, Sequence
 

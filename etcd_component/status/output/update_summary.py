@@ -1,4 +1,4 @@
-"""This pure module builds the summary after an update from the results of its steps."""
+"""The summary after an update, built from the results of its steps. No input or output."""
 
 from collections.abc import Iterable, Iterator, Mapping
 

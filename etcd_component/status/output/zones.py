@@ -1,4 +1,4 @@
-"""This pure module shows which zones may fail, by the voters that are healthy now."""
+"""The zones that may fail, by the voters that are healthy now. No input or output."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ from etcd_component.status.results import Report
 
 @dataclass(frozen=True, slots=True)
 class ZoneHealth:
-    """This value describes a zone that has voters. Its fields are keys of `status --json`."""
+    """A zone that has voters. Its fields are keys of `status --json`."""
 
     zone: str
     voters: int

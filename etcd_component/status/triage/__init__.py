@@ -1,1 +1,1 @@
-"""This pure package hides symptoms, corrects advice, and chooses what to fix first."""
+"""Pure functions that hide symptoms, correct advice, and choose what to fix first."""

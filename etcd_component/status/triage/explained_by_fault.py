@@ -1,4 +1,4 @@
-"""This pure module hides the findings that a fault explains, by `hidden_by` and `needs`."""
+"""The pure filter that hides the findings that a fault explains, by `hidden_by` and `needs`."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""This pure module hides the findings that a restore or a half-done operation explains."""
+"""The pure filter that hides the findings that a restore or a half-done operation explains."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""This pure module chooses the problem to fix first, whose steps close the report."""
+"""The choice of the problem to fix first, whose steps close the report. No input or output."""
 
 import shlex
 from collections.abc import Iterable, Sequence

@@ -1,4 +1,4 @@
-"""This pure module runs the stages of `FINDERS`, and the filters between them."""
+"""The pure pipeline of the stages of `FINDERS`, and of the filters between them."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""This module corrects the advice after the nodes have refused an edit, as they would again."""
+"""The correction of advice after the nodes have refused an edit, as they would again."""
 
 from dataclasses import replace
 

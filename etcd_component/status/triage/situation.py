@@ -1,4 +1,4 @@
-"""This pure module derives a cluster's situation, and keeps the advice that the table admits."""
+"""A cluster's situation, and the pure filter that keeps the advice that the table admits."""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace

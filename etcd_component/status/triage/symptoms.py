@@ -1,4 +1,4 @@
-"""This pure module puts causes before their symptoms, and takes the remedies from those."""
+"""The pure filter that puts causes before their symptoms, and takes the remedies from those."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -1,1 +1,1 @@
-"""This package stops a change of TLS before it cuts Patroni off from the last member."""
+"""The watch that stops a change of TLS before it cuts Patroni off from the last member."""

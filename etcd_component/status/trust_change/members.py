@@ -1,4 +1,4 @@
-"""This module asks the members' nodes about Patroni, over SSH."""
+"""The questions to the members' nodes about Patroni, over SSH."""
 
 import json
 from collections.abc import Collection, Mapping, Sequence
@@ -13,7 +13,7 @@ from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
 
 _SECONDS = 330
-"""This timeout exceeds the time limits of both commands."""
+"""A timeout that exceeds the time limits of both commands."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""These exceptions say why a change of TLS stops, or goes on without proof."""
+"""Exceptions that say why a change of TLS stops, or goes on without proof."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""This module decides before each member whether Patroni can do without it.
+"""The decision before each member whether Patroni can do without it.
 
 Patroni keeps its connections to one member, and a failed handshake only sends it to the next. So
 the logs may show nothing until the last member changes, and then it is too late. Before that one,
@@ -31,7 +31,7 @@ _LONGEST_WAIT = 120
 
 
 class TrustChangeWatch:
-    """This class follows one change from member to member."""
+    """The watch over one change, from member to member."""
 
     def __init__(self, members: Members, *, restarts: bool, proven: Collection[str] = ()) -> None:
         """Without `restarts`, a changed member keeps the connections that it had before.

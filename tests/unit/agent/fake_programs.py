@@ -12,7 +12,7 @@ from etcd_component.shared.io import files
 
 
 class Programs:
-    """They find every snapshot sound and at revision 7."""
+    """Programs that find every snapshot sound and at revision 7."""
 
     def __init__(self, system):
         self._system = system

@@ -19,7 +19,7 @@ FOREIGN = {
 
 
 def state_of(recording, *others):
-    """It has no outputs of the stack."""
+    """Return a state without outputs of the stack."""
     exported = export(recording, revealed=True)
     resources = exported["deployment"]["resources"]
     for resource, registered in zip(resources, recording.resources.values(), strict=True):

@@ -35,7 +35,7 @@ EXAMPLES = {
     ("etcd_defrag",): False,
 }
 NOT_UNDER_MOCKS = {"etcd_adopt", "etcd_auth", "ansible_ssh_private_key_file"}
-"""They need a running cluster or a key file: see tests/unit/preview and tests/integration/ssh."""
+"""Settings that need a cluster or a key file: see tests/unit/preview and tests/integration/ssh."""
 
 
 def check(base, path, value):

@@ -160,7 +160,7 @@ def test_no_check_drops_the_problems_of_another():
 
 
 def test_each_function_of_the_plan_has_a_caller():
-    """This finds an unlisted check that yields a text or a finding instead of a `Problem`."""
+    """Find an unlisted check that yields a text or a finding instead of a `Problem`."""
     defined = definitions(sources())
     own = {name for name in defined if name.startswith("etcd_component.plan.")}
     functions = {name for name in own if isinstance(defined[name][0], ast.FunctionDef)}

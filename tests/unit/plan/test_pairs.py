@@ -144,7 +144,7 @@ def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(op
     [(Operation.RESTART, "config"), (Operation.UPGRADE, "binary"), (Operation.CA_ROTATION, "tls")],
 )
 def test_a_revert_that_fails_in_turn_leaves_those_rollouts_to_the_next_update(operation, step):
-    """It has recorded the former rollout as the wanted one, but not put the former files back."""
+    """The revert has recorded the former rollout as wanted, but not put the former files back."""
     before = exported(CREATED)
     ends = interrupted_exports(before, exported(EDITS[operation](CREATED), before))
     first = next(each for point, each in ends if point.endswith(f"-{step}"))

@@ -267,7 +267,7 @@ def test_members_behind_a_firewall_are_queried_through_their_nodes(
 
 @pytest.fixture
 def hang():
-    """This answer comes only after the test."""
+    """Answer only after the test."""
     ended = threading.Event()
     yield ended.wait
     ended.set()

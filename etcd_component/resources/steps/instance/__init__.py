@@ -21,14 +21,14 @@ class Sources:
 
 
 class Instance(pulumi.ComponentResource):
-    """This component is an etcd member. Its creation joins the cluster, and its deletion leaves."""
+    """An etcd member as a component. Its creation joins the cluster, and its deletion leaves."""
 
     checked: pulumi.Resource
-    """This step ends when the node has passed its preflight. Nothing changes there before that."""
+    """The step that ends when the node has passed its preflight. Nothing changes there earlier."""
     certified: pulumi.Resource
-    """This step ends when certificate, key and CA bundle are installed."""
+    """The step that ends when certificate, key and CA bundle are installed."""
     installed: Sequence[pulumi.Resource]
-    """These steps end when the node has all that etcd needs to start."""
+    """The steps that end when the node has all that etcd needs to start."""
 
     def __init__(
         self,

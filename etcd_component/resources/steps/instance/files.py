@@ -1,4 +1,4 @@
-"""These steps install etcd, its certificate and configuration, the exporter and the timers."""
+"""The steps that install etcd, its certificate and configuration, the exporter and the timers."""
 
 from collections.abc import Sequence
 

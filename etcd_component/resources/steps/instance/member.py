@@ -1,4 +1,4 @@
-"""These steps make a member join, restart, leave, and remove other members."""
+"""The steps that make a member join, restart, leave, and remove other members."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any

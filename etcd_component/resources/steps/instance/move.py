@@ -1,4 +1,4 @@
-"""These steps move members whose machines have new addresses.
+"""The steps that move members whose machines have new addresses.
 
 They stay in the state afterwards, and do nothing on a node whose move is finished.
 """

@@ -1,4 +1,4 @@
-"""These steps check, claim and guard an instance's machine, and show what happens to its data."""
+"""The steps that check, claim and guard an instance's machine, and show the fate of its data."""
 
 from collections.abc import Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""This module builds the names, options and command lines of an instance's Commands."""
+"""The names, options and command lines of an instance's Commands."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -28,7 +28,7 @@ def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
 
 
 class Steps:
-    """This class registers the Commands of one instance."""
+    """The registration of one instance's Commands."""
 
     def __init__(
         self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext

@@ -1,4 +1,4 @@
-"""These steps take back an unfinished destroy.
+"""The steps that take back an unfinished destroy.
 
 A destroy deletes the Commands that make a member leave and that guard its node long before it
 uninstalls anything. If it fails in between, the members serve on, but deleting the resource of a

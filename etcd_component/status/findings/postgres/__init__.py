@@ -1,1 +1,1 @@
-"""These modules find PostgreSQL's troubles. The `member` of each finding is a scope's name."""
+"""Findings on PostgreSQL's troubles. The `member` of each finding is a scope's name."""

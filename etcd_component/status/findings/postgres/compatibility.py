@@ -1,4 +1,4 @@
-"""This module finds scopes whose release of Patroni or whose times do not suit this etcd."""
+"""Findings on scopes whose release of Patroni or whose times do not suit this etcd."""
 
 from collections.abc import Iterator
 

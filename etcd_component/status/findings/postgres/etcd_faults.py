@@ -1,4 +1,4 @@
-"""This module says what a fault of etcd means for PostgreSQL. etcd's findings have the cure."""
+"""Findings on what a fault of etcd means for PostgreSQL. etcd's findings have the cure."""
 
 from collections.abc import Iterator
 

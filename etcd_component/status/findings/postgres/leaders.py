@@ -1,4 +1,4 @@
-"""This module finds scopes whose keys show no working primary."""
+"""Findings on scopes whose keys show no working primary."""
 
 import re
 from collections.abc import Iterator

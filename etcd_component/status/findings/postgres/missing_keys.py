@@ -1,4 +1,4 @@
-"""This module finds what the reading of Patroni's keys lacks."""
+"""Findings on what the reading of Patroni's keys lacks."""
 
 from collections.abc import Iterator
 

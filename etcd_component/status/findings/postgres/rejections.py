@@ -1,4 +1,4 @@
-"""This module finds the rejections in etcd's log that concern a scope."""
+"""Findings on the rejections in etcd's log that concern a scope."""
 
 from collections.abc import Iterator, Sequence
 

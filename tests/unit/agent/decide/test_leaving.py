@@ -83,7 +83,7 @@ def test_only_member_cannot_leave(changes: dict[str, bool], reason: str) -> None
 
 @pytest.mark.parametrize("answers", [True, False])
 def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
-    """It has no vote in any cluster."""
+    """Such an instance has no vote in any cluster."""
     result = how_to_leave(replace(ALONE, has_joined=False, answers=answers, peers_noted=False))
     assert result is WayOfLeaving.NEVER_JOINED
 

@@ -377,7 +377,7 @@ def test_member_is_not_stopped_in_place_of_the_service_of_the_package(debian, ma
 
 
 def test_claim_holds_an_installed_package(system, monkeypatch):
-    """It is the only step that runs when just the agent has changed."""
+    """The claim is the only step that runs when just the agent has changed."""
     manager = Packages(system, monkeypatch)
     manager.add("3.6.16", "etcd")
     system.run(claim(system, "--method package"))

@@ -94,7 +94,7 @@ def test_a_restore_ends_the_move(machine, cluster):
 def test_a_move_starts_no_member_that_a_restore_has_stopped(
     machine, cluster, monkeypatch, is_stopped
 ):
-    """It would serve the former data beside the restored cluster."""
+    """The member would serve the former data beside the restored cluster."""
     machine.have_data()
     machine.write(machine.paths.restore_prepared, "")
     started = []

@@ -135,7 +135,7 @@ class Peers:
 
 
 def test_restore_cannot_be_abandoned_while_a_member_is_unreachable(machine: Machine) -> None:
-    """It may serve the restored data."""
+    """That member may serve the restored data."""
     join_run = run("join", restored=1, peers="etcd-2=https://10.0.0.2:2380")
     instance = Instance.load(machine.paths)
     steps.stop(run("restore-stop"))

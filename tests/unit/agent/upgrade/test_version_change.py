@@ -521,7 +521,7 @@ def test_downgrade_is_cancelled_if_etcd_version_is_reset(
 
 
 def test_downgrade_and_upgrade_in_progress_take_no_snapshot(machine: Machine) -> None:
-    """They need no login either, which would fail here."""
+    """Such changes need no login either, which would fail here."""
     survey = Survey(
         (answering("etcd-2", healthy=True).with_versions(Versions("3.7.3", "3.6.0", "")),)
     )

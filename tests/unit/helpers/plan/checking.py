@@ -1,4 +1,4 @@
-"""These helpers run the checks of an update, and give a plan what they read."""
+"""Helpers that run the checks of an update, and give a plan what they read."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""These helpers check an edit of a cluster that a Patroni uses."""
+"""Helpers that check an edit of a cluster that a Patroni uses."""
 
 from dataclasses import replace
 from functools import cache

@@ -1,4 +1,4 @@
-"""These helpers plan an update after a parsed state, a record, or None for no state."""
+"""Helpers that plan an update after a parsed state, a record, or None for no state."""
 
 import time
 from dataclasses import replace

@@ -29,7 +29,7 @@ INVALID = error(400, "InvalidArgument")
 
 @pytest.fixture
 def bucket(tmp_path):
-    """It gives its `answers`, accepts every request after them, and records the `methods`."""
+    """Return a bucket that gives its `answers`, then accepts all, and records the `methods`."""
     fake = SimpleNamespace(answers=[], methods=[], headers={}, source=tmp_path / "source")
     fake.source.write_text("content")
 

@@ -180,7 +180,7 @@ def test_nospace_alarm_closes_gate_unless_quota_is_raised(quotas: dict[str, Any]
 
 
 def test_member_that_has_the_higher_quota_does_not_hold_it_back_from_the_others() -> None:
-    """It restarts again after a move or an adoption, and the others are rolled out after it."""
+    """That member restarts again after a move or an adoption, and the others follow it."""
     waiting = (replace(TWO, quota=9000), replace(THREE, quota=8000))
     gate_pass(view_with_alarms("NOSPACE", quota=9000, desired_quota=9000, others=waiting))
 

@@ -1,4 +1,4 @@
-"""This fake answers the requests that the reader of scopes sends to etcd."""
+"""A fake that answers the requests that the reader of scopes sends to etcd."""
 
 import base64
 from bisect import bisect_left

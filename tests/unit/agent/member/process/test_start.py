@@ -314,7 +314,7 @@ def test_restart_fails_if_systemd_reports_no_state_or_an_error(machine: Machine)
 
 
 def test_stamp_imports_no_slow_modules() -> None:
-    """It runs before each start of etcd."""
+    """The stamp runs before each start of etcd."""
     script = (
         f"{IMPORT_AGENT}import etcd_component.agent.commands;"
         "import etcd_component.agent.member.process.start;"
