@@ -3,6 +3,7 @@
 from dataclasses import KW_ONLY, dataclass
 from typing import Self
 
+from etcd_component.advice.codes import code_of
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.advice.text import join
 from etcd_component.model.errors import ConfigurationError
@@ -16,7 +17,7 @@ class Problem:
     place: str
     """A cluster, an instance or an address; empty if `text` names the place."""
     text: str
-    """What is wrong, without a full stop."""
+    """What is wrong, without a full stop. A `Coded` text gives the problem its code."""
     remedy: Remedy = NO_REMEDY
     _: KW_ONLY
     is_warning: bool = False
@@ -32,6 +33,11 @@ class Problem:
     def at(cls, place: str, finding: MachineFinding) -> Self:
         """Refuse with the finding of a rule that the program shares with the agent."""
         return cls(place, finding.problem, finding.fix)
+
+    @property
+    def code(self) -> str:
+        """The code of `text`; empty if it has none."""
+        return code_of(self.text)
 
     def __str__(self) -> str:
         """Return the message, which keeps both its vocabularies."""

@@ -8,7 +8,7 @@ import re
 import sys
 from typing import TYPE_CHECKING, NoReturn, TextIO
 
-from etcd_component.advice import terms
+from etcd_component.advice import codes, terms
 from etcd_component.advice import text as texts
 from etcd_component.shared.io.printable import printable_message
 
@@ -34,6 +34,11 @@ class Refusal(Exception):
         """`details` are lines that explain the reason, such as the end of a log."""
         super().__init__(reason)
         self.details = details
+
+    @property
+    def code(self) -> str:
+        """The code of a `Coded` reason; empty for any other."""
+        return codes.code_of(str(self))
 
 
 class AskAnother(Refusal):

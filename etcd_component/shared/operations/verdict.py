@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Union
 
+from etcd_component.advice import codes
+
 
 @dataclass(frozen=True)
 class Proceed:
@@ -23,6 +25,11 @@ class Refuse:
     """The command is refused and nothing changes; `reason` says what to do."""
 
     reason: str
+
+    @property
+    def code(self) -> str:
+        """The code of a `Coded` reason; empty for any other."""
+        return codes.code_of(self.reason)
 
 
 Verdict = Union[Proceed, LeaveAlone, Refuse]

@@ -2,7 +2,7 @@
 
 import ast
 
-_MAKERS = {"Text", "Remedy", "by_hand", "aside", "either", "parameter", "join"}
+_MAKERS = {"Text", "Coded", "Remedy", "by_hand", "aside", "either", "parameter", "join"}
 _RENDERERS = {"render", "rendered"}
 _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""

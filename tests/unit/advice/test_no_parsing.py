@@ -90,7 +90,7 @@ def is_string(node):
 
 def prose(node):
     """The words of a literal, an f-string or a text."""
-    if called(node) in {"Text", "Remedy", "by_hand"} or isinstance(node, ast.JoinedStr):
+    if called(node) in {"Text", "Coded", "Remedy", "by_hand"} or isinstance(node, ast.JoinedStr):
         return [words for child in ast.iter_child_nodes(node) for words in prose(child)]
     return [node.value] if is_string(node) and _PROSE.search(node.value) else []
 

@@ -70,11 +70,12 @@ def is_term(name, written):
 
 def wrong_templates(tree):
     for node in ast.walk(tree):
-        first = node.args[0] if called(node) and node.args else None
+        arguments = node.args[called(node) == "Coded" :] if called(node) else ()
+        first = arguments[0] if arguments else None
         template = first.value if isinstance(first, ast.Constant) else None
-        if called(node) in {"Text", "Remedy"} and isinstance(first, ast.JoinedStr):
+        if called(node) in {"Text", "Coded", "Remedy"} and isinstance(first, ast.JoinedStr):
             yield node, "the template is an f-string; pass its values as keywords"
-        elif called(node) in {"Text", "Remedy"} and template is not None:
+        elif called(node) in {"Text", "Coded", "Remedy"} and template is not None:
             keywords = {keyword.arg for keyword in node.keywords}
             for name, written in fields(template) if None not in keywords else ():
                 if name not in keywords and not is_term(name, written):
@@ -95,6 +96,7 @@ def test_every_field_of_a_template_is_a_value_or_a_term():
         'Text("set {etcd_seq:{sqe}}", seq=2)',
         'Text("set {etcd:sshUsr}")',
         'Text(f"{name} is lost")',
+        'Coded("lost", "{nmae} is lost", name=name)',
         'Edit("etcd_lsot", True)',
     ],
 )
