@@ -15,14 +15,21 @@ PKI: Final = "etcd-component:index:Pki"
 SAFEGUARD: Final = "etcd-component:index:Safeguard"
 SERVERS: Final = "etcd-component:index:Servers"
 
-COMMAND: Final = "command:remote:Command"
+COMMAND_PLUGIN: Final = "command:"
+PLUGINS: Final = (COMMAND_PLUGIN, "tls:")
+"""How the types of the plugins that we use begin. `state/steps.py` says which are steps."""
+
 LOCAL_COMMAND: Final = "command:local:Command"
-COPY: Final = "command:remote:CopyToRemote"
 STASH: Final = "pulumi:index:Stash"
 
 CERTIFICATE: Final = "tls:index/locallySignedCert:LocallySignedCert"
 CA_CERTIFICATE: Final = "tls:index/selfSignedCert:SelfSignedCert"
 PRIVATE_KEY: Final = "tls:index/privateKey:PrivateKey"
+
+
+def of_urn(urn: str) -> str:
+    """Return the type of a resource; empty if there is no URN."""
+    return "".join(urn.split("::")[2:3]).rpartition("$")[2]
 
 
 def is_within(urn: str, parent: str) -> bool:
@@ -36,4 +43,4 @@ def is_foreign(resource: Mapping[str, Any]) -> bool:
     if not resource.get("custom") or kind.startswith("pulumi:providers:"):
         return False
     inside = is_within(resource["urn"], CLUSTER) or is_within(resource["urn"], MONITOR)
-    return not (inside and kind.startswith(("command:", "tls:", STASH)))
+    return not (inside and kind.startswith((*PLUGINS, STASH)))

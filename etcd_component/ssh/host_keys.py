@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
+from etcd_component.model.login import Login
 from etcd_component.model.text import ascii_lines
-from etcd_component.ssh import offer, paths, tools
+from etcd_component.ssh import dial, paths, tools
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import LoginError
 
@@ -26,9 +27,6 @@ HOST_KEY_TYPES = (
 RSA is not supported: the command provider uses the key's type as the signature algorithm, which for
 RSA means SHA-1, and sshd refuses that.
 """
-
-
-_SCAN_SECONDS = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,15 +46,11 @@ def select(
     file: Path,
     bastion: HostConfig | None,
     init_command: str = "",
-    *,
-    may_dial: bool = True,
 ) -> str:
-    """The host key to expect, as `ssh-ed25519 AAAA…`. The command provider supports only one.
+    """Return the known host key of the preferred type, as `ssh-ed25519 AAAA…`.
 
-    As in `ssh`, it is of the preferred type that is known and that the host has. If several keys of
-    that type are known, it is the one that the host offers. A host behind a bastion is not
-    contacted. Raises LoginError if no supported key is known, with the advice to add one to `file`:
-    with `init_command` if there is one, and otherwise by hand.
+    Raises LoginError if no supported key is known, with the advice to add one to `file`: with
+    `init_command` if there is one, and otherwise by hand.
     """
     usable = usable_keys(known)
     if not usable:
@@ -65,14 +59,23 @@ def select(
         raise LoginError(
             problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
         )
+    return min(usable.values(), key=lambda key: HOST_KEY_TYPES.index(key.key_type)).text
+
+
+def narrowed(login: Login, known: Sequence[KnownKey]) -> str:
+    """Return the one of the usable keys to expect, because the command provider supports only one.
+
+    As in `ssh`, it is of the preferred type that is known and that the host has. If several keys of
+    that type are known, it is the one that the host offers. The host is asked only if in doubt.
+    """
+    usable = usable_keys(known)
     key_types = {key.key_type for key in usable.values()}
-    if len(key_types) > 1 and bastion is None and may_dial:
-        offered_types = offer.host_key_types(host_config.host, host_config.port)
-        key_types = key_types & offered_types or key_types
+    if len(key_types) > 1:
+        key_types = key_types & dial.host_key_types(login) or key_types
     preferred = min(key_types, key=HOST_KEY_TYPES.index)
     texts = [text for text, key in usable.items() if key.key_type == preferred]
-    if len(texts) > 1 and bastion is None and may_dial:
-        offered = _scan(host_config, preferred)
+    if len(texts) > 1:
+        offered = dial.host_keys(login, preferred)
         texts = [text for text in texts if text in offered] or texts
     return texts[0]
 
@@ -135,18 +138,6 @@ def _find(name: str, file: Path) -> str:
     with tempfile.NamedTemporaryFile("w", encoding="ascii") as copy:
         print(ascii_lines(content), file=copy, flush=True)
         return tools.run("ssh-keygen", "-F", name, "-f", copy.name).stdout
-
-
-def _scan(host_config: HostConfig, key_type: str) -> set[str]:
-    """The host's current keys of a type; empty if it does not answer."""
-    name = key_type.removeprefix("ssh-").partition("-")[0]
-    options = ["-T", str(_SCAN_SECONDS), "-t", name, "-p", str(host_config.port)]
-    try:
-        result = tools.run("ssh-keyscan", *options, host_config.host, seconds=2 * _SCAN_SECONDS)
-    except LoginError:
-        return set()
-    lines = (line.split() for line in result.stdout.splitlines() if not line.startswith("#"))
-    return {f"{fields[1]} {fields[2]}" for fields in lines if len(fields) >= 3}  # noqa: PLR2004
 
 
 def _init_fix(command: str) -> str:

@@ -9,7 +9,8 @@ from typing import Any, TypeVar
 
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
-from etcd_component.ssh import config, host_keys, keys, trial
+from etcd_component.ssh import config, host_keys, keys
+from etcd_component.ssh.candidates import Candidates
 from etcd_component.ssh.config import DEFAULT_USER, Bastion, HostConfig
 from etcd_component.ssh.errors import LoginError, collect_findings
 from etcd_component.ssh.keys import Key
@@ -108,34 +109,24 @@ class LoginSettings:
         """
         host_config = self._host_config(host, port or self.port, user or self.user)
         history = history or History()
-        candidates, bastion = list[Key](), None
+        choose = Candidates.narrowed if may_dial else Candidates.untried
+        private_keys, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
         expected: _Expected = None, ()
         with collect_findings(findings):
             file = None if private_key else private_key_file or self.private_key_file
-            candidates = self._keys(host_config, file, private_key or self.private_key)
+            private_keys = self._keys(host_config, file, private_key or self.private_key)
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
-                expected = self._host_key(
-                    host_key, host_config, bastion_config, history, may_dial=may_dial
-                )
+                expected = self._host_key(host_key, host_config, bastion_config, history)
             if bastion_config:
                 hop = bastion_config, history.of_bastion(bastion_config)
-                bastion = self._once(
-                    (hop, may_dial), lambda: self._bastion_login(*hop, may_dial=may_dial)
-                )
+                bastion = self._once((hop, choose), lambda: choose(self._bastion_candidates(*hop)))
         if findings:
             first, *more = dict.fromkeys(findings)
             raise LoginError(*first, *more)
-        login = self._login(
-            host_config,
-            candidates,
-            expected,
-            is_new=history.is_new,
-            bastion=bastion,
-            may_dial=may_dial,
-        )
+        login = choose(self._candidates(host_config, private_keys, expected, history, bastion))
         use_sudo = self.sudo if sudo is None else sudo
         return replace(
             login,
@@ -174,7 +165,7 @@ class LoginSettings:
         login = None
         if bastion := self._bastion_config(host_config):
             yield Hop(bastion, self._known_hosts(bastion))
-            login = self._bastion_login(bastion, History())
+            login = self._bastion_candidates(bastion, History()).narrowed()
         yield Hop(host_config, self._known_hosts(host_config), login)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
@@ -203,17 +194,15 @@ class LoginSettings:
             raise _proxy_command_error(bastion)
         return bastion
 
-    def _bastion_login(
-        self, bastion: HostConfig, history: History, *, may_dial: bool = True
-    ) -> Login:
-        """The login on the bastion. Raises LoginError."""
+    def _bastion_candidates(self, bastion: HostConfig, history: History) -> Candidates:
+        """Return the candidates for the login on the bastion. Raises LoginError."""
         file, text = None, self.bastion_private_key
         if not text and (self.bastion or not bastion.identity_files):
             own_key_file = self.bastion.private_key_file if self.bastion else None
             file, text = own_key_file or self.private_key_file, self.private_key
-        candidates = self._keys(bastion, file, text)
-        expected = self._host_key(self.bastion_host_key, bastion, None, history, may_dial=may_dial)
-        return self._login(bastion, candidates, expected, is_new=history.is_new, may_dial=may_dial)
+        private_keys = self._keys(bastion, file, text)
+        expected = self._host_key(self.bastion_host_key, bastion, None, history)
+        return self._candidates(bastion, private_keys, expected, history)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
         """The configured key, else those that `ssh` would try."""
@@ -237,8 +226,6 @@ class LoginSettings:
         host_config: HostConfig,
         bastion: HostConfig | None,
         history: History,
-        *,
-        may_dial: bool,
     ) -> _Expected:
         if given or not self.check_host_keys:
             return given or None, ()
@@ -248,10 +235,7 @@ class LoginSettings:
         may_learn = self.trust_on_first_use and history.is_complete
         if not known and (may_learn or (history.has_moved and history.host_key)):
             return history.host_key, ()
-        chosen = host_keys.select(
-            host_config, known, files[0], bastion, self.init_command, may_dial=may_dial
-        )
-        return chosen, known
+        return host_keys.select(host_config, known, files[0], bastion, self.init_command), known
 
     def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""
@@ -260,43 +244,26 @@ class LoginSettings:
         user_files = host_config.known_hosts or (self.home / ".ssh" / "known_hosts",)
         return [*user_files, *host_config.global_known_hosts]
 
-    def _login(
+    def _candidates(
         self,
         host_config: HostConfig,
-        candidates: Sequence[Key],
+        private_keys: Sequence[Key],
         expected: _Expected,
-        *,
-        is_new: bool,
-        may_dial: bool,
+        history: History,
         bastion: Login | None = None,
-    ) -> Login:
-        """The login with the key that the machine accepts. Tries them only if that is in doubt."""
+    ) -> Candidates:
         host_key, known = expected
-        first, *others = (
-            Login(
-                host=host_config.host,
-                port=host_config.port,
-                user=host_config.user or DEFAULT_USER,
-                private_key=key.text,
-                private_key_passphrase=key.passphrase,
-                agent=key.text is None,
-                host_key=host_key,
-                bastion=bastion,
-                first_use=self.trust_on_first_use,
-                boot_seconds=self.boot_seconds,
-            )
-            for key in candidates
+        account = Login(
+            host=host_config.host,
+            port=host_config.port,
+            user=host_config.user or DEFAULT_USER,
+            host_key=host_key,
+            bastion=bastion,
+            first_use=self.trust_on_first_use,
+            boot_seconds=self.boot_seconds,
         )
-        files = tuple(dict.fromkeys(str(key.file) for key in known if key.text == host_key))
-        name = host_keys.name_of(host_config) if files else ""
-        login = replace(first, alternatives=tuple(others), known_in=files, known_as=name)
-        if not may_dial:
-            usable = host_keys.usable_keys(known)
-            return replace(login, other_host_keys=tuple(key for key in usable if key != host_key))
-        may_boot = is_new and self.boot_seconds
-        if (others or candidates[0].certificate or candidates[0].if_refused) and not may_boot:
-            return trial.accepted_login(login, candidates)
-        return login
+        may_boot = history.is_new and bool(self.boot_seconds)
+        return Candidates(account, private_keys, known, host_keys.name_of(host_config), may_boot)
 
     def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
         """What many machines share, looked up for the first one. Raises LoginError."""

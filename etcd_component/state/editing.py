@@ -7,12 +7,11 @@ from typing import Any
 
 from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
 from etcd_component.remote_agent.command_line import with_sudo
-from etcd_component.state import backend, formats
+from etcd_component.state import backend, formats, steps
 from etcd_component.state.former_inputs import SCRIPTS
-from etcd_component.state.values import as_secret, is_revealed, known_machines, login_of, revealed
+from etcd_component.state.values import as_secret, is_revealed, revealed
 
 _Resource = Mapping[str, Any]
-_CONNECTION_LIMITS = ("dialErrorLimit", "perDialTimeout")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,9 +27,10 @@ class Uninstall:
 def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
     """Those of a deployment, whose secrets must be plain text."""
     commands = filter(_uninstalls, deployment.get("resources") or ())
-    known = known_machines(deployment.get("resources") or ())
+    known = steps.known_machines(deployment.get("resources") or ())
     return [
-        Uninstall(_owner(each), each["urn"], login_of(each["inputs"], known)) for each in commands
+        Uninstall(_owner(each), each["urn"], steps.login_of(each["inputs"], known))
+        for each in commands
     ]
 
 
@@ -48,9 +48,9 @@ def rewrite_logins(
         is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
         is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
         # Of a lost machine everything is retained: nothing connects to it any more.
-        if resource["type"] != resource_types.COMMAND or is_idle or resource.get("retainOnDelete"):
+        if not _is_command(resource) or is_idle or resource.get("retainOnDelete"):
             continue
-        before = login_of(inputs)
+        before = steps.login_of(inputs)
         login = current(before)
         if login is None:
             unknown.add(before.host)
@@ -73,13 +73,11 @@ def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, in
 
     has_changed = bool(rewrite_servers(deployment, pinned))
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
-        for properties in (resource.get("inputs") or {}, resource.get("outputs") or {}):
-            if not (resource["type"].startswith("command:remote:") and "connection" in properties):
-                continue
-            before = login_of(properties)
+        for properties in steps.properties_with_login(resource):
+            before = steps.login_of(properties)
             if (login := pinned(before)) != before:
-                connection = _connection(revealed(properties["connection"]), login)
-                properties["connection"], has_changed = as_secret(connection), True
+                steps.write_login(properties, login)
+                has_changed = True
     return has_changed
 
 
@@ -120,29 +118,13 @@ def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Lo
 
 
 def _replace_login(properties: dict[str, Any], login: Login) -> None:
-    properties["connection"] = as_secret(_connection(revealed(properties["connection"]), login))
+    steps.write_login(properties, login)
     for name in SCRIPTS:
         text = properties.get(name)
         if isinstance(text, str):
             properties[name] = with_sudo(text, sudo=login.sudo)
         elif is_revealed(text):
             properties[name] = as_secret(with_sudo(revealed(text), sudo=login.sudo))
-
-
-def _connection(before: Mapping[str, Any], login: Login) -> dict[str, Any]:
-    """The `connection` of a Command, as the provider writes it."""
-    values = {
-        "host": login.host,
-        "port": login.port,
-        "user": login.user,
-        "hostKey": login.host_key,
-        "privateKey": login.private_key and as_secret(login.private_key),
-        "privateKeyPassword": login.private_key_passphrase
-        and as_secret(login.private_key_passphrase),
-        "proxy": _connection(before, login.bastion) if login.bastion else None,
-        **{name: before.get(name) for name in _CONNECTION_LIMITS},
-    }
-    return {name: value for name, value in values.items() if value is not None}
 
 
 def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
@@ -162,10 +144,14 @@ def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
         backend.import_state(stack, state)
 
 
+def _is_command(resource: _Resource) -> bool:
+    return steps.kind_of(resource) is steps.StepKind.COMMAND
+
+
 def _uninstalls(resource: _Resource) -> bool:
     # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
     return (
-        resource["type"] == resource_types.COMMAND
+        _is_command(resource)
         and not resource_types.is_foreign(resource)
         and "delete" in (resource.get("inputs") or {})
         and not (resource.get("deletedWith") or resource.get("retainOnDelete"))

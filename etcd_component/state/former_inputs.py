@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.state import steps
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
 
 SCRIPTS: Final = ("create", "update", "delete")
@@ -15,7 +16,7 @@ SCRIPTS: Final = ("create", "update", "delete")
 
 @dataclass(frozen=True, slots=True)
 class CommandInputs:
-    """Those of a remote Command, and what its last run printed."""
+    """Those of a step that runs scripts, and what its last run printed."""
 
     create: str
     update: str
@@ -79,9 +80,8 @@ def _command(command: RecordedCommand) -> CommandInputs:
 
 
 def _upload(copy: RecordedCommand) -> UploadInputs:
-    source, triggers = copy.inputs.get("source"), copy.inputs.get("triggers") or ()
-    sha256 = source.get("hash", "") if isinstance(source, Mapping) else ""
-    return UploadInputs(copy.text("remotePath"), sha256, triggers, copy.login)
+    path, sha256 = steps.uploaded_file(copy.inputs)
+    return UploadInputs(path, sha256, copy.inputs.get("triggers") or (), copy.login)
 
 
 def _reading(state: LastUpdate, name: str) -> tuple[int, str]:

@@ -17,20 +17,14 @@ from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.ssh import Login
-from etcd_component.state import results
-from etcd_component.state.values import (
-    is_revealed,
-    is_secret,
-    json_object,
-    known_machines,
-    login_of,
-    revealed,
-)
+from etcd_component.state import results, steps
+from etcd_component.state.steps import StepKind
+from etcd_component.state.values import is_revealed, is_secret, json_object, revealed
 
 
 @dataclass(frozen=True)
 class RecordedCommand:
-    """A remote Command, or a copied file (CopyToRemote), in the state.
+    """A step in the state: a Command, or a copied file.
 
     `inputs` are without secrets: the connection always is one, standard input often. Standard
     output has none, because the agent prints no secret.
@@ -65,9 +59,7 @@ class RecordedCommand:
     @cached_property
     def login(self) -> Login | None:
         """The login that it used; None if the connection cannot be decrypted."""
-        if "host" not in (self.secrets.get("connection") or ()):
-            return None
-        return login_of({**self.inputs, **self.secrets}, self.known_machines)
+        return steps.readable_login(self.inputs, self.secrets, self.known_machines)
 
     @property
     def stdin(self) -> str | None:
@@ -87,10 +79,12 @@ class Resource:
 
     urn: str
     kind: str
-    """Its type, such as `command:remote:Command`."""
+    """Its type, such as `pulumi:index:Stash`."""
     tainted: bool
     """Whether the next update is to replace it (`pulumi state taint`)."""
     protected: bool = False
+    step_kind: StepKind | None = None
+    """None if it is no step."""
 
     @property
     def name(self) -> str:
@@ -103,9 +97,9 @@ class LastUpdate:
     """The state after the last update; of a new stack, it is empty."""
 
     commands: Mapping[str, RecordedCommand] = field(default_factory=dict)
-    """Remote Commands by logical name."""
+    """The steps that run scripts, by logical name."""
     outputs: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
-    """The outputs of all other resources, without secrets, by type and logical name."""
+    """The outputs of the resources that are no steps, without secrets, by type and logical name."""
     copies: Mapping[str, RecordedCommand] = field(default_factory=dict)
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
@@ -198,15 +192,25 @@ class LastUpdate:
         """Whether the engine refuses to delete the resource of that type and logical name."""
         return any(each.protected for each in self.named(kind, name))
 
+    def protects_command(self, name: str) -> bool:
+        """Return whether the engine refuses to delete the step of that logical name."""
+        return name in self._protected_commands
+
     def has_safeguard(self, cluster: str) -> bool:
         """Whether `etcd_safeguard` protects a cluster."""
         return self.is_protected(resource_types.SAFEGUARD, resource_names.safeguard(cluster))
 
     def names(self, kind: str, prefix: str = "") -> list[str]:
-        """The sorted logical names of the resources of a type that begin with `prefix`."""
+        """The sorted logical names of a type that begin with `prefix`, without those of steps."""
         first = bisect_left(self._sorted, (kind, prefix))
         end = bisect_left(self._sorted, (kind, prefix + chr(sys.maxunicode)))
         return [name for _, name in self._sorted[first:end]]
+
+    def command_names(self, prefix: str) -> list[str]:
+        """Return the sorted names in `commands` that begin with `prefix`."""
+        first = bisect_left(self._sorted_commands, prefix)
+        end = bisect_left(self._sorted_commands, prefix + chr(sys.maxunicode))
+        return self._sorted_commands[first:end]
 
     def named(self, kind: str, name: str) -> Sequence[Resource]:
         """The resources of that type and logical name, which differ in their parents."""
@@ -220,7 +224,16 @@ class LastUpdate:
 
     @cached_property
     def _sorted(self) -> list[tuple[str, str]]:
-        return sorted([*self.outputs, *((resource_types.COMMAND, name) for name in self.commands)])
+        return sorted(self.outputs)
+
+    @cached_property
+    def _sorted_commands(self) -> list[str]:
+        return sorted(self.commands)
+
+    @cached_property
+    def _protected_commands(self) -> set[str]:
+        protected = (each for each in self.resources if each.protected)
+        return {each.name for each in protected if each.step_kind is StepKind.COMMAND}
 
     @cached_property
     def _by_name(self) -> dict[tuple[str, str], list[Resource]]:
@@ -246,39 +259,41 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
         if within in resource["urn"] and not resource.get("delete")
     ]
     by_name = {(each["type"], resource_names.of_urn(each["urn"])): each for each in resources}
-    known = known_machines(resources)
+    known = steps.known_machines(resources)
 
-    def commands(kind: str) -> dict[str, RecordedCommand]:
-        return {
-            name: _command(name, by_name[kind, name], known)
-            for each, name in by_name
-            if each == kind
-        }
+    def of_kind(kind: StepKind) -> dict[str, RecordedCommand]:
+        found = (_command(each, known) for each in resources if steps.kind_of(each) is kind)
+        return {each.name: each for each in found}
 
     return LastUpdate(
-        commands=commands(resource_types.COMMAND),
+        commands=of_kind(StepKind.COMMAND),
         outputs={
             key: _without_secrets(each.get("outputs") or {})
             for key, each in by_name.items()
-            if each["type"] != resource_types.COMMAND
+            if not steps.kind_of(each)
         },
-        copies=commands(resource_types.COPY),
-        resources=tuple(
-            Resource(each["urn"], each["type"], bool(each.get("taint")), bool(each.get("protect")))
-            for each in resources
-        ),
+        copies=of_kind(StepKind.UPLOAD),
+        resources=tuple(map(_resource, resources)),
         exported=by_name,
         order=tuple(each["urn"] for each in resources),
     )
 
 
-def _command(
-    name: str, resource: Mapping[str, Any], known: tuple[KnownMachine, ...]
-) -> RecordedCommand:
+def _resource(exported: Mapping[str, Any]) -> Resource:
+    return Resource(
+        exported["urn"],
+        exported["type"],
+        tainted=bool(exported.get("taint")),
+        protected=bool(exported.get("protect")),
+        step_kind=steps.kind_of(exported),
+    )
+
+
+def _command(resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> RecordedCommand:
     stdout = _without_secrets(resource.get("outputs") or {}).get("stdout")
     inputs = resource.get("inputs") or {}
     return RecordedCommand(
-        name,
+        resource_names.of_urn(resource["urn"]),
         _without_secrets(inputs),
         stdout if isinstance(stdout, str) else "",
         {key: revealed(value) for key, value in inputs.items() if is_revealed(value)},

@@ -27,6 +27,7 @@ _Options = Mapping[str, list[list[str]]]
 
 _CLUSTER, _MONITOR = "etcd:index:Cluster", "etcd:index:Monitor"
 _TYPE: Final = re.compile(r"\betcd(?=:index:(Cluster|Monitor|Instance|Pki|Client|Safeguard)\b)")
+_COMMAND: Final = "command:remote:Command"
 _REQUEST: Final = "tls:index/certRequest:CertRequest"
 _BUILT_IN: Final = "pulumi:providers:pulumi"
 _RENAMED: Final = {
@@ -153,14 +154,14 @@ class _Conversion:
         """The Commands of a cluster as they were, whose names after the cluster's match."""
         prefix = re.escape(f"{resource_names.of_urn(root)}-")
         for urn, each in self._before.items():
-            is_own = self._own.get(urn) == root and each["type"] == resource_types.COMMAND
+            is_own = self._own.get(urn) == root and each["type"] == _COMMAND
             if is_own and re.fullmatch(prefix + pattern, resource_names.of_urn(urn)):
                 yield each
 
     def _convert(self, resource: _Resource) -> None:
         urn, kind = resource["urn"], resource["type"]
         root, name = self._own[urn], resource_names.of_urn(urn)
-        if kind == resource_types.COMMAND:
+        if kind == _COMMAND:
             name = self._command(resource, root)
         elif kind == resource_types.CERTIFICATE and self._before[root]["type"] == _CLUSTER:
             self._certificate(resource)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.model import resource_names, resource_types
+from etcd_component.state import steps
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,12 +21,16 @@ class SavedPlan:
         """Whether the plan changes that property, or leaves it open."""
         return key in self.changes.get((kind, name), ())
 
+    def may_change_step(self, name: str, key: str) -> bool:
+        """Return the same for the step of that name."""
+        return any(self.may_change(*each, key) for each in steps.keys_of_command(name))
+
     def may_change_login(self, owner: str) -> bool:
         """Whether the machine of an instance or a monitor may be reached in another way."""
         name = resource_names.of_step(owner, "login")
         # Sudo is part of the command line.
-        keys = ("connection", "create")
-        return any(self.may_change(resource_types.COMMAND, name, key) for key in keys)
+        keys = (*steps.LOGIN_INPUTS, "create")
+        return any(self.may_change_step(name, key) for key in keys)
 
 
 def read(file: Path | None) -> SavedPlan | None:
@@ -47,6 +52,5 @@ def _changing(goal: Mapping[str, Any]) -> Iterator[str]:
     for diff in ("inputDiff", "outputDiff"):
         for keys in goal.get(diff, {}).values():
             yield from keys
-    # A connection has dependencies only if it chooses between the recorded login and another one.
-    if goal.get("propertyDependencies", {}).get("connection"):
-        yield "connection"
+    # A login has dependencies only if the step chooses between the recorded one and another.
+    yield from filter(goal.get("propertyDependencies", {}).get, steps.LOGIN_INPUTS)

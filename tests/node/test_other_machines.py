@@ -17,7 +17,7 @@ from dev import authority
 from dev.lab import Lab
 from etcd_component.model import Login
 from etcd_component.remote_agent import agent_file, command_line
-from etcd_component.ssh import client, config, host_keys, offer, probe, trial
+from etcd_component.ssh import client, config, dial, host_keys, probe, trial
 from etcd_component.ssh.errors import LoginError
 from tests.node.members import OWNER, PASSWORD, Members, eventually, in_parallel, program
 
@@ -63,7 +63,8 @@ def newest(nodes: Lab, monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
         copy(nodes, conda(f"python={PYTHON}"), "/opt/newest")
         copy(nodes, ssh, ssh)  # Its programs have this path built in.
         nodes.exec(NODE, "sh", "-ec", _INSTALL.format(ssh=ssh, minor=MINOR, port=PORT))
-        eventually("sshd answers", lambda: offer.host_key_types(members.address(1), PORT), 20)
+        login = Login(members.address(1), PORT, "root")
+        eventually("sshd answers", lambda: dial.host_key_types(login), 20)
         monkeypatch.setenv("PATH", f"{ssh}/bin:{os.environ['PATH']}")
         yield members
     finally:
@@ -80,7 +81,7 @@ def login_as_advised(members: Members, home: Path) -> Login:
         host_keys.select(host, [], file, None)
     (scan,) = re.findall(r"`(ssh-keyscan [^`]+)`", str(unknown.value.args))
     subprocess.run(["sh", "-c", scan], check=True)
-    host_key = host_keys.select(host, host_keys.known_keys(host, file), file, None)
+    host_key = host_keys.narrowed(Login(host.host, PORT, "root"), host_keys.known_keys(host, file))
     assert host_key.startswith("ecdsa-")
     key = members.lab.private_key.read_text()
     return Login(host.host, PORT, "root", private_key=key, host_key=host_key)

@@ -13,10 +13,10 @@ import pytest
 
 from etcd_component.cli.commands import dashboards
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.resource_types import COMMAND
 from etcd_component.ssh import Login
 from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret
 from tests.ssh_server import Server
 from tests.sshd import make_key
@@ -186,7 +186,7 @@ def resource(kind: str, name: str, **properties: Any) -> dict[str, Any]:
 
 
 SERVE = resource(
-    f"{MONITOR}${COMMAND}",
+    f"{MONITOR}${REMOTE_COMMAND}",
     "monitor-10.0.0.20-serve",
     inputs={
         "connection": as_secret({"host": "10.0.0.20", "user": "ada"}),

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from etcd_component.cli.commands import destroy
-from etcd_component.model.resource_types import COMMAND
 from etcd_component.observe.connections import logins
 from etcd_component.state import editing
+from etcd_component.state.steps import REMOTE_COMMAND
 from tests.scripts.conftest import Project
 
 SCRIPT = (
@@ -41,7 +41,7 @@ def command(name: str, host: str = "10.9.9.9", port: int = 22, **more: Any) -> d
         "urn": URN + name,
         "custom": True,
         "id": name,
-        "type": COMMAND,
+        "type": REMOTE_COMMAND,
         "inputs": inputs,
         "outputs": dict(inputs),
         **more,
@@ -114,7 +114,7 @@ def has_delete_command(project: Project) -> dict[str, bool]:
     return {
         resource["id"]: "delete" in resource["outputs"]
         for resource in resources
-        if resource["type"] == COMMAND
+        if resource["type"] == REMOTE_COMMAND
     }
 
 

@@ -21,6 +21,7 @@ from etcd_component.render import csr
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.state import backend, formats, last_update, release_0_1
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret
 from tests.unit.agent.fake_machine import machine
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -43,7 +44,7 @@ __all__ = ["machine", "model", "previous"]
 OWNER = NODE["/etc/etcd/etcd/owner"].strip()
 
 
-def named(deployment, name, kind=resource_types.COMMAND):
+def named(deployment, name, kind=REMOTE_COMMAND):
     (found,) = (each for each in deployment["resources"] if each["urn"].endswith(f"{kind}::{name}"))
     return found
 
@@ -65,7 +66,7 @@ def test_every_resource_is_continued_and_refers_to_earlier_ones(previous, model)
 
 
 def test_no_script_of_the_release_is_left_and_its_placeholder_fails(previous):
-    resources = [previous.exported[resource_types.COMMAND, name] for name in previous.commands]
+    resources = [previous.exported[REMOTE_COMMAND, name] for name in previous.commands]
     scripts = {
         each[side].get(name)
         for each, side in itertools.product(resources, ("inputs", "outputs"))

@@ -22,16 +22,11 @@ _DONE: Final = {
 
 def is_ours(urn: str) -> bool:
     """Whether a resource is part of a cluster or the monitor, and not the program's own."""
-    kind = type_of(urn)
+    kind = resource_types.of_urn(urn)
     if kind.startswith("pulumi:providers:"):
         return resource_names.of_urn(urn).startswith("default")
     is_foreign = resource_types.is_foreign({"urn": urn, "type": kind, "custom": True})
     return not is_foreign or kind.startswith((resource_types.PACKAGE, "pulumi:pulumi:Stack"))
-
-
-def type_of(urn: str) -> str:
-    """The type of a resource; empty if there is no URN."""
-    return "".join(urn.split("::")[2:3]).rpartition("$")[2]
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +57,7 @@ class ResourceChange:
         """Such as `to replace: aws:ec2/instance:Instance node-1 (ami)`."""
         keys = f" ({', '.join(self.keys)})" if self.keys else ""
         verb = _verb(self.operation, is_preview=is_preview)
-        return f"{verb}: {type_of(self.urn)} {self.name}{keys}"
+        return f"{verb}: {resource_types.of_urn(self.urn)} {self.name}{keys}"
 
 
 def without_repeats(changes: Sequence[ResourceChange]) -> list[ResourceChange]:

@@ -17,7 +17,7 @@ from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.remote_agent import transcript
-from etcd_component.state import backend, results
+from etcd_component.state import backend, results, steps
 
 _CONSEQUENCE: Final = re.compile(
     r"(error: )?((preview|update|destroy) (failed|canceled)"
@@ -142,9 +142,9 @@ class ProgressReport:
     def _note_outcome(self, step: Mapping[str, Any]) -> None:
         urn = step["urn"]
         if step["op"] == "delete" and not self._is_destroy:
-            if changes.type_of(urn) == resource_types.CLUSTER:
+            if resource_types.of_urn(urn) == resource_types.CLUSTER:
                 self._removed.append(f"cluster {_name(urn)}")
-            elif changes.type_of(urn) == resource_types.MONITOR:
+            elif resource_types.of_urn(urn) == resource_types.MONITOR:
                 self._removed.append("the monitor")
         if urn not in self._running or not _is_step(urn):
             return
@@ -190,7 +190,7 @@ class ProgressReport:
             self._warn_of_node(urn, failure[2])
             self._errors.append(_failed_step(urn, failure[1], failure[2]))
             return
-        if urn and changes.type_of(urn) != "pulumi:pulumi:Stack":
+        if urn and resource_types.of_urn(urn) != "pulumi:pulumi:Stack":
             text = f"{_name(urn)}: {text}"
         if severity == "error":
             self._show_output(urn)
@@ -244,8 +244,7 @@ def _name(urn: str) -> str:
 
 
 def _is_step(urn: str) -> bool:
-    kinds = resource_types.COMMAND, resource_types.COPY
-    return changes.type_of(urn) in kinds and changes.is_ours(urn)
+    return steps.is_step(urn) and changes.is_ours(urn)
 
 
 def _new_output(step: Mapping[str, Any]) -> str:

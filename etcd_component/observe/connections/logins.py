@@ -10,7 +10,7 @@ from dataclasses import replace
 from subprocess import TimeoutExpired
 from typing import Final
 
-from etcd_component.ssh import Login, client, failures, offer
+from etcd_component.ssh import Login, client, dial, failures
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 from etcd_component.status.collect import nodes
@@ -29,7 +29,7 @@ def problem(login: Login) -> str:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)
         # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
-        return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
+        return "no SSH server answers" if dial.lacks_server(login) else ""
 
 
 def went_away(login: Login, since: float) -> bool:

@@ -7,6 +7,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
 from etcd_component.shared.adoption.found import Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import dial
 from etcd_component.status.discovery.inspection import inspect
 
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
@@ -31,22 +32,16 @@ def _may_run(instance: Instance) -> bool:
     login = instance.node.login
     if not login.bastion:
         try:
-            _connect(instance.node.address, instance.client_port)
+            socket.create_connection(
+                (instance.node.address, instance.client_port), _CONNECT_SECONDS
+            ).close()
         except ConnectionRefusedError:
             return False
         except OSError:
             pass  # A firewall may hide the port.
         else:
             return True
-    try:
-        _connect(*login.first_hop)
-    except OSError:
-        return False
-    return True
-
-
-def _connect(host: str, port: int) -> None:
-    socket.create_connection((host, port), _CONNECT_SECONDS).close()
+    return not dial.is_unreachable(login, _CONNECT_SECONDS)
 
 
 def _is_in_the_way(found: Found, instance: Instance) -> bool:

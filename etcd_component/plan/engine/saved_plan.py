@@ -53,7 +53,7 @@ def _of_cluster(
         elif _has_unplanned_login(recorded, name, instance.node.login, plan):
             yield name, "SSH login or host key"
         step = resource_names.of_step(name, "leader-zone")
-        if instance.keeps_preference and plan.may_change(resource_types.COMMAND, step, "create"):
+        if instance.keeps_preference and plan.may_change_step(step, "create"):
             yield name, "machine is down, and the leader's zone"
     before, now = previous.pki.external_ca, cluster.settings.ca_cert
     bundle = previous.pki.bundle

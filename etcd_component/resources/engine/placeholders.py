@@ -6,6 +6,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.inventory.arguments.assumptions import has_placeholder
+from etcd_component.model import resource_types
 
 
 def masked(value: Any) -> Any:
@@ -40,7 +41,7 @@ def leave_secrets_open(
     From 3.261 on, the SDK marks an unknown value as secret. The plugin `command` answers that with
     an empty secret, which a saved plan would then demand of the update.
     """
-    if not (pulumi.runtime.is_dry_run() and args.type_.startswith(("command:", "tls:"))):
+    if not (pulumi.runtime.is_dry_run() and args.type_.startswith(resource_types.PLUGINS)):
         return None
     return pulumi.ResourceTransformationResult(_secret_if_known(args.props), args.opts)
 

@@ -26,11 +26,11 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.remote_agent.command_line import proves, with_sudo, without_sudo
 from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.engine.transport import DEFAULT_LOGGING, KeptLogin, StepCommand
 from etcd_component.ssh import Login
 from etcd_component.state.former_inputs import SCRIPTS, CommandInputs, FormerInputs, UploadInputs
 from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
@@ -85,7 +85,7 @@ def clock_reading(name: str, *, again: bool) -> tuple[int, str]:
 
 async def has_run(step: pulumi.Resource) -> bool:
     """Whether a finished step is a Command that ran in this update: each run has another output."""
-    if not isinstance(step, remote.Command):
+    if not isinstance(step, StepCommand):
         return False
     return is_new_output(step.pulumi_resource_name, await step.stdout.future() or "")
 
@@ -110,10 +110,10 @@ class RerunTriggers:
     """New Commands that have nothing to do until an input changes. Each has only `create`."""
     _inputs: FormerInputs = field(default_factory=_former, init=False)
 
-    def logging(self, name: str) -> remote.Logging | None:
+    def logging(self, name: str) -> str | None:
         """Another `logging` than in the state if the Command must run or left no proof.
 
-        Both values mean the same, since STDOUT_AND_STDERR is the default.
+        Both values mean the same: one is the default, and the other names it.
         """
         before = self._inputs.commands.get(name)
         if self.lost or before is None or not before.create:
@@ -121,7 +121,7 @@ class RerunTriggers:
         is_explicit = bool(before.logging)
         if name in self.must_run or not proves(before.stdout):
             is_explicit = not is_explicit
-        return remote.Logging.STDOUT_AND_STDERR if is_explicit else None
+        return DEFAULT_LOGGING if is_explicit else None
 
     def triggers_of_copy(self, name: str) -> list[int] | None:
         """Other `triggers` than in the state if a file must be uploaded again, else the same."""
@@ -176,9 +176,7 @@ class RerunTriggers:
         keeps = pulumi.Output.all(may_keep, is_unchanged).apply(all)
         return keeps, before, scripts.for_login(keeps, before)
 
-    def login_of_copy(
-        self, name: str, source: str, path: pulumi.Input[str]
-    ) -> tuple[pulumi.Output[bool], Login] | None:
+    def login_of_copy(self, name: str, source: str, path: pulumi.Input[str]) -> KeptLogin | None:
         """The same for a file that is uploaded, which has no scripts."""
         before = self._inputs.uploads.get(name)
         former = interchangeable(before.login if before else None, self.login)

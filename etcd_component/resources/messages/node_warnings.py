@@ -12,13 +12,13 @@ from functools import partial
 from pathlib import Path
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.model import Login, summary_mark
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import rerun_triggers, run
 from etcd_component.resources.engine.run import EngineRun
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
@@ -65,7 +65,7 @@ async def _ran(current: EngineRun, step: pulumi.ResourceHookArgs) -> None:
         show(current, step.name, new)
 
 
-def follow_step(command: remote.Command) -> None:
+def follow_step(command: StepCommand) -> None:
     """In a run without hooks, show a Command's warnings before the steps that depend on it."""
     if run.can_hook():
         return

@@ -14,13 +14,13 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
@@ -31,7 +31,7 @@ _SECONDS = 1.0
 
 def report(
     plan: ClusterPlan,
-    members: Mapping[str, remote.Command],
+    members: Mapping[str, StepCommand],
     finished: Sequence[pulumi.Resource],
 ) -> None:
     """Warn about each instance whose client port does not answer.

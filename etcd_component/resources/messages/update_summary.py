@@ -4,20 +4,20 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.advice.text import render
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import run
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.status.output.update_summary import done
 
 
 def report(
     plan: ClusterPlan,
-    members: Mapping[str, remote.Command],
-    rollouts: Mapping[str, remote.Command],
-    earlier: Sequence[remote.Command],
+    members: Mapping[str, StepCommand],
+    rollouts: Mapping[str, StepCommand],
+    earlier: Sequence[StepCommand],
 ) -> None:
     """Show what the update did once all members are rolled out, or which ones are not finished.
 

@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Instance
@@ -75,7 +75,7 @@ def finish(
         return []
     after = ordering.after(done if adoption.is_pending else [], opts)
     finished = context.remember("adoption-finished", "done", after)
-    told: list[remote.Command] = []
+    told: list[StepCommand] = []
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
         if model.name in adoption.notified:

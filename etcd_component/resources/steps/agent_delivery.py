@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names
@@ -15,6 +14,7 @@ from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, w
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.commands import Machine
 
@@ -32,7 +32,7 @@ def claim(
     more: pulumi.ResourceOptions | None = None,
     generation: str = "",
     first_address: str = "",
-) -> remote.Command:
+) -> StepCommand:
     """Upload the agent, and have it claim the machine for `name`.
 
     `scripts` makes the command lines from the agent's path, which is relative to the login's home.

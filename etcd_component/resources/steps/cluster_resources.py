@@ -6,7 +6,6 @@ from functools import partial
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle
@@ -17,6 +16,7 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.delivery.after_steps import Deliveries
 from etcd_component.resources.engine import clock, ordering, random_values
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
 from etcd_component.resources.messages import primaries, reachability, update_summary
@@ -225,7 +225,7 @@ class ClusterResources:
         record, opts = [ordering.awaited(token), *model.founders], self._protected.merge(own)
         return context.remember("bootstrap", record, opts, permanent=not corrected)
 
-    def _join(self, bootstrap: pulumi.Stash) -> dict[str, remote.Command]:
+    def _join(self, bootstrap: pulumi.Stash) -> dict[str, StepCommand]:
         """Join the voters, then the learners. Return the Commands by instance name."""
         removed = list(self._done)
         voters = {
@@ -237,23 +237,23 @@ class ClusterResources:
             for name, instance in self._instances.items()
         }
 
-    def _take_over(self, bootstrap: pulumi.Stash) -> dict[str, remote.Command]:
+    def _take_over(self, bootstrap: pulumi.Stash) -> dict[str, StepCommand]:
         """Adopt one running member after another, voters first, once all nodes are prepared."""
         instances = self._instances
         ready = [step for each in instances.values() for step in (each.guard, *each.installed)]
-        members: dict[str, remote.Command] = {}
+        members: dict[str, StepCommand] = {}
         for model in sorted(self.model.instances, key=lambda instance: instance.learner):
             after = [*self._done, *ready, *members.values()]
             members[model.name] = member.join(instances[model.name], bootstrap, after)
         return members
 
-    def _roll_out(self) -> dict[str, remote.Command]:
+    def _roll_out(self) -> dict[str, StepCommand]:
         """Restart one member at a time, once all have joined. Return the Commands by instance.
 
         In a new cluster they restart nothing, so they check all members at once.
         """
         joined = self._lasting(self._done)
-        rollouts: dict[str, remote.Command] = {}
+        rollouts: dict[str, StepCommand] = {}
         trust = TrustGuard(self._context, restarts=True)
         known = wait_before(self.plan, DepartureKind.RESTART, joined)
         for name, instance in self._instances.items():
@@ -266,7 +266,7 @@ class ClusterResources:
         return rollouts
 
     def _grant_access(
-        self, members: Mapping[str, remote.Command], passwords: dict[str, pulumi.Output[str]]
+        self, members: Mapping[str, StepCommand], passwords: dict[str, pulumi.Output[str]]
     ) -> access.DeclaredAccess:
         """Enable authentication, then create the declared roles and users."""
         first = self.model.voters[0].name
@@ -280,7 +280,7 @@ class ClusterResources:
         return declared
 
     def _install_services(
-        self, declared: access.DeclaredAccess, rollouts: Mapping[str, remote.Command]
+        self, declared: access.DeclaredAccess, rollouts: Mapping[str, StepCommand]
     ) -> None:
         """Install the timers of backups and defragmentation, and Pigsty's paths."""
         settings, passwords = self.model.settings, declared.desired_passwords
@@ -323,7 +323,7 @@ class ClusterResources:
         return [*certified, *(identity.resource for identity in identities)]
 
     def _rotate_authorities(
-        self, certified: Sequence[pulumi.Resource], rollouts: Mapping[str, remote.Command]
+        self, certified: Sequence[pulumi.Resource], rollouts: Mapping[str, StepCommand]
     ) -> None:
         """Record the step of a CA rotation that this run completes, for `plan.pki.ca_rotation`.
 

@@ -10,22 +10,16 @@ from functools import partial
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import placeholders, rerun_triggers, run
+from etcd_component.resources.engine import placeholders, rerun_triggers, run, transport
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
-from etcd_component.ssh import Login
-
-# The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
-# and one that does not answer delays a run by some 30.
-_DIAL_SECONDS = 2
-_DIAL_ATTEMPTS = 10
 
 
 class Machine:
@@ -89,7 +83,7 @@ class Machine:
         stdin: pulumi.Input[str] | None = None,
         keep_login: pulumi.Input[bool] = True,
         machine: str | None = None,
-    ) -> remote.Command:
+    ) -> StepCommand:
         """Register a Command on this node. Without `update`, `create` runs again on any change.
 
         Without `create` it connects only when it is deleted. If only the login differs from the
@@ -101,7 +95,7 @@ class Machine:
         if scripts.create is not None:
             deferred = self.reruns.deferred(name, scripts.create, stdin)
         scripts = deferred or scripts
-        connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
+        kept = None
         ignored = opts.ignore_changes or []
         will_run = partial(self.reruns.will_run, name, scripts, stdin, ignored)
         run.current().will_run.setdefault(self.login, []).append(will_run)
@@ -109,19 +103,19 @@ class Machine:
             name, scripts, stdin, ignored, may_keep=keep_login
         ):
             keeps, recorded, scripts = other
-            connection = self._either_connection(keeps, recorded)
+            kept = keeps, recorded
         run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks())
-        command = remote.Command(
+        command = transport.command(
             name,
-            connection=self.derived(connection),
-            create=self.derived(scripts.create),
-            update=self.derived(scripts.update),
-            delete=self.derived(scripts.delete),
-            stdin=self.derived(stdin),
+            self.login,
+            kept=kept,
+            create=scripts.create,
+            update=scripts.update,
+            delete=scripts.delete,
+            stdin=stdin,
             triggers=None if machine is None else [machine],
-            add_previous_output_in_env=False,
             logging=self.reruns.logging(name),
             # A replacement must not run the old `delete` after the new `create`.
             opts=pulumi.ResourceOptions.merge(
@@ -136,7 +130,7 @@ class Machine:
         return command
 
     def _require_proof(
-        self, command: remote.Command, name: str, *, shown: bool, deferred: bool
+        self, command: StepCommand, name: str, *, shown: bool, deferred: bool
     ) -> None:
         """Let dependent resources wait until the Command's output proves that it ran.
 
@@ -157,42 +151,29 @@ class Machine:
         else:
             sdk.require(command, command.stdout, check)
 
-    def _either_connection(
-        self, keeps: pulumi.Output[bool], recorded: Login
-    ) -> pulumi.Output[remote.ConnectionArgs]:
-        return keeps.apply(lambda kept: _connection(recorded if kept else self.login))
-
     def upload(
         self, name: str, source: str, path: pulumi.Input[str], opts: pulumi.ResourceOptions
-    ) -> remote.CopyToRemote:
+    ) -> pulumi.CustomResource:
         """Copy a local file to the node. `path` should contain the node's address.
 
         The provider does not copy again when only the connection changes.
         """
-        connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
-        if other := self.reruns.login_of_copy(name, source, path):
-            connection = self._either_connection(*other)
         if triggers := self.reruns.triggers_of_copy(name):
             # The SDK replaces the resource for a changed element, but not for the first one.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
-        return remote.CopyToRemote(
+        return transport.upload(
             name,
-            connection=self.derived(connection),
-            source=pulumi.FileAsset(source),
-            remote_path=self.derived(path),
+            self.login,
+            kept=self.reruns.login_of_copy(name, source, path),
+            source=source,
+            path=path,
             triggers=triggers,
             opts=opts.merge(lost_connections.explained(name, self.address, self.login.port)),
         )
 
     def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> None:
         """Register a copy that is in the state already, with `opts` that ignore all changes."""
-        remote.CopyToRemote(
-            name,
-            connection=_connection(self.login),
-            source=pulumi.StringAsset(""),
-            remote_path="",
-            opts=opts,
-        )
+        transport.frozen_upload(name, self.login, opts)
 
 
 def persisted_value(
@@ -217,37 +198,3 @@ def persisted_value(
     if permanent:
         value = rerun_triggers.first_value(name, value)
     return pulumi.Stash(name, input=value, opts=pulumi.ResourceOptions.merge(opts, changes))
-
-
-def _connection(login: Login) -> remote.ConnectionArgs:
-    proxy = remote.ProxyConnectionArgs(**_endpoint(login.bastion)) if login.bastion else None
-    return remote.ConnectionArgs(proxy=proxy, **_endpoint(login))
-
-
-def _endpoint(login: Login) -> dict[str, Any]:
-    """The arguments that a connection and its bastion share."""
-    return {
-        "host": login.host,
-        "port": login.port,
-        "user": login.user,
-        "private_key": _secret(login.private_key),
-        "private_key_password": _secret(login.private_key_passphrase),
-        "host_key": _host_key(login),
-        "dial_error_limit": _DIAL_ATTEMPTS,
-        "per_dial_timeout": _DIAL_SECONDS,
-    }
-
-
-def _host_key(login: Login) -> pulumi.Input[Any]:
-    """Unknown until a first use has shown it. Raises RunError then in an update."""
-    if login.host_key or not login.first_use or sdk.is_mocked():
-        return login.host_key
-    if pulumi.runtime.is_dry_run():
-        return pulumi.Output.from_input(pulumi.UNKNOWN)
-    raise display.run_error(
-        f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
-    )
-
-
-def _secret(text: str | None) -> pulumi.Output[str] | None:
-    return None if text is None else pulumi.Output.secret(text)

@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
@@ -23,6 +22,7 @@ from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
 from etcd_component.render.backup import settings, stores
 from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.steps import restore_readings
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Instance
@@ -40,7 +40,7 @@ def register(
     instances: Mapping[str, Instance],
     passwords: Mapping[str, pulumi.Output[str]],
     after: Sequence[pulumi.Resource],
-) -> list[remote.Command]:
+) -> list[StepCommand]:
     """Register the steps of `etcd_restore`.
 
     Returns the seed's `restore-switch` first, then the last step of each other member; after them,
@@ -82,7 +82,7 @@ def _run(
     after: Sequence[pulumi.Resource],
     *options: Sequence[str],
     stdin: pulumi.Input[str] | None = None,
-) -> remote.Command:
+) -> StepCommand:
     opts = instance.steps.after([*instance.installed, *after])
     return instance.steps.run(
         step, ("--number", str(wanted.number)), *options, stdin=stdin, opts=opts
@@ -94,7 +94,7 @@ def _prepare(
     restore: RestorePlan,
     passwords: Mapping[str, pulumi.Output[str]],
     after: Sequence[pulumi.Resource],
-) -> remote.Command:
+) -> StepCommand:
     steps, model, context = first.steps, first.steps.model, first.steps.context
     cluster, wanted, root = context.cluster, restore.wanted, context.root
     source: list[Sequence[str]] = [
@@ -154,8 +154,8 @@ def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[EtcdLogin]:
 
 
 def _back_up(
-    first: Instance, others: Sequence[Instance], restore: RestorePlan, prepared: remote.Command
-) -> list[remote.Command]:
+    first: Instance, others: Sequence[Instance], restore: RestorePlan, prepared: StepCommand
+) -> list[StepCommand]:
     """Back up the current data, one node after another, the seed last."""
     context = first.steps.context
     cluster, backup = context.cluster, context.cluster.settings.backup
@@ -171,7 +171,7 @@ def _back_up(
     known = pulumi.Output.all(context.owner, context.root.logins, context.now)
     # Secret, since the logins are.
     stdin, flags = known.apply(document), (("--seed", first.steps.model.name), _peers(cluster))
-    steps: list[remote.Command] = []
+    steps: list[StepCommand] = []
     for instance in [*(each for each in others if not each.steps.model.learner), first]:
         after = [prepared, *steps]
         steps.append(_run(instance, "backup-replaced", restore.wanted, after, *flags, stdin=stdin))
@@ -180,7 +180,7 @@ def _back_up(
 
 def clean_up(
     cluster: Cluster, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
-) -> list[remote.Command]:
+) -> list[StepCommand]:
     """Delete the data from before a restore that is done, if the inventory asks for that."""
     wanted = cluster.settings.restore
     if wanted is None or not wanted.rm_former_data:

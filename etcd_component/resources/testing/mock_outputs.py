@@ -18,6 +18,7 @@ from pulumi.runtime import settings
 
 from etcd_component.model import resource_types
 from etcd_component.remote_agent import mock_run
+from etcd_component.state import steps
 from etcd_component.state.values import replace_secrets
 
 _REQUEST: Final = "tls:index/certRequest:CertRequest"
@@ -50,7 +51,7 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
     if is_preview:
         return {}
     inputs = unwrapped(inputs)
-    if kind == resource_types.COMMAND:
+    if steps.kind_of({"type": kind, "inputs": inputs}) is steps.StepKind.COMMAND:
         return {"stdout": mock_run.output(inputs) if inputs.get("create") else "", "stderr": ""}
     if kind == resource_types.LOCAL_COMMAND:
         # Ours print a time or a serial number.

@@ -9,6 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.runtime import MockCallArgs, MockResourceArgs, Mocks
 
+from etcd_component.model import resource_types
 from etcd_component.resources.engine.run import one_run
 from etcd_component.resources.testing import mock_outputs
 
@@ -51,7 +52,7 @@ class EtcdMocks(Mocks):
         self.resources.append(MockedResource(args.typ, args.name, inputs))
         outputs = dict(args.inputs)
         # What the program's own Commands print is not ours to guess.
-        if not args.typ.startswith("command:"):
+        if not args.typ.startswith(resource_types.COMMAND_PLUGIN):
             is_preview = pulumi.runtime.is_dry_run()
             # `others` may have answered with a key that cannot sign.
             with suppress(ValueError):

@@ -84,7 +84,7 @@ def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[tuple[str, int
 
 def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
     prefix = f"{cluster}-user-"
-    for name in state.names(resource_types.COMMAND, prefix):
+    for name in state.command_names(prefix):
         if credentials := state.credentials(name):
             _, password = credentials[-1]
             yield name.removeprefix(prefix), password

@@ -11,6 +11,7 @@ from etcd_component.state.last_update import LastUpdate, RecordedCommand, Resour
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
+from etcd_component.state.steps import StepKind
 
 
 def from_export(exported: Mapping[str, Any], within: str = "") -> StackRecord:
@@ -69,7 +70,7 @@ def _monitor(state: LastUpdate) -> MonitorRecord:
 
 def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
     urn, kind, name = resource.urn, resource.kind, resource.name
-    command = state.commands.get(name) if kind == resource_types.COMMAND else None
+    command = state.commands.get(name) if resource.step_kind is StepKind.COMMAND else None
 
     def owner(step: Step, *parents: str) -> str:
         # A user may have the name `node`, so the type of the parent counts.
@@ -83,6 +84,7 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
         claim_of=owner("node", resource_types.INSTANCE, resource_types.MONITOR),
         membership_of=owner("member", resource_types.INSTANCE),
         holds_serials=kind == resource_types.LOCAL_COMMAND
+        and not resource.step_kind
         and resource_types.is_within(urn, resource_types.CLIENT),
         only_holds_a_value=kind == resource_types.STASH or bool(command and command.runs_nothing),
         is_ca=kind in {resource_types.CA_CERTIFICATE, resource_types.PRIVATE_KEY}
@@ -99,9 +101,7 @@ def _deletable(
     lost = tuple(f"{each.name}-" for each in instances if each.lost)
     # The name of one cluster may begin with that of another, and the longer one sorts last.
     cluster_of = {
-        name: cluster
-        for cluster in sorted(clusters)
-        for name in state.names(resource_types.COMMAND, f"{cluster}-")
+        name: cluster for cluster in sorted(clusters) for name in state.command_names(f"{cluster}-")
     }
     for name, command in state.commands.items():
         if command.text("delete") and not name.startswith(lost):

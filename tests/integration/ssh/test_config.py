@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, offer, tools
+from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, dial, tools
 from tests.unit.helpers.model.loading import load_clusters
 
 MakeKey = Callable[..., Path]
@@ -391,7 +391,7 @@ class Offering:
         while True:
             connection, _ = self._listener.accept()
             with connection:
-                connection.recv(len(offer.GREETING))
+                connection.recv(len(dial._GREETING))
                 connection.sendall(b"".join(self._packets))
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.ssh import Bastion, LoginError, LoginSettings, agent_answers, host_keys
+from etcd_component.ssh import Bastion, LoginError, LoginSettings, agent_answers, dial
 
 MakeKey = Callable[..., Path]
 
@@ -290,7 +290,7 @@ def test_another_key_than_the_revoked_one_is_used(access: LoginSettings, make_ke
 def test_a_host_with_one_known_key_is_not_contacted(
     access: LoginSettings, make_key: MakeKey, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(host_keys, "_scan", lambda *_: pytest.fail("the host was contacted"))
+    monkeypatch.setattr(dial, "host_keys", lambda *_: pytest.fail("the host was contacted"))
     learn(access, f"h {public(make_key('e'))}")
     assert access.login("h").host_key
 

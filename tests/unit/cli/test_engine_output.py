@@ -15,9 +15,10 @@ from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import signs_of_life
 
-STEP = f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}${resource_types.COMMAND}::"
+STEP = f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}${REMOTE_COMMAND}::"
 MACHINE = "urn:pulumi:prod::etcd::cloud:index:Machine::vm"
 CRASH = "an unhandled error occurred: Program exited with non-zero exit code: 1"
 AGENT = ["etcd-1: stored", 'result v1: {"run": "1"}', "etcd-1: stored [etcd-node backup done]"]

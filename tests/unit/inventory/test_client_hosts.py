@@ -8,7 +8,7 @@ import yaml
 
 from etcd_component import inventory
 from etcd_component.model import Delivery, Login, Node
-from etcd_component.ssh import client, host_keys, offer
+from etcd_component.ssh import client, dial
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
@@ -160,7 +160,7 @@ def test_nothing_connects_to_the_machine_of_a_lost_member(read):
 @pytest.fixture
 def checking(context, tmp_path, monkeypatch):
     """A context that checks host keys, and fails the test for a connection."""
-    for owner, name in (client.SshClient, "start"), (offer, "host_key_types"), (host_keys, "_scan"):
+    for owner, name in (client.SshClient, "start"), (dial, "host_key_types"), (dial, "host_keys"):
         monkeypatch.setattr(owner, name, lambda *_, **__: pytest.fail("it has connected"))
     (file := tmp_path / "known").write_text(f"{MEMBER},{B} {KEY}\n{B} {KEY[:-4]}YmJi\n")
     settings = replace(context.login_settings, check_host_keys=True, known_hosts=file)

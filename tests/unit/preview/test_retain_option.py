@@ -8,6 +8,7 @@ from etcd_component.preview.changes import monitor
 from etcd_component.preview.removals import leaving
 from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.steps import REMOTE_COMMAND
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import monitor_plan_of, plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
@@ -85,7 +86,7 @@ def test_the_option_is_known_without_an_export():
     answer = {
         f"{top}::etcd": {"type": resource_types.CLUSTER, "outputs": options},
         f"{instance}::etcd-1": {"type": resource_types.INSTANCE},
-        f"{instance}${resource_types.COMMAND}::etcd-1-node": {"type": resource_types.COMMAND},
+        f"{instance}${REMOTE_COMMAND}::etcd-1-node": {"type": REMOTE_COMMAND},
     }
     previous, _ = reading.read("test", lambda _: answer, may_export=False)
     assert previous.instances["etcd-1"].retained

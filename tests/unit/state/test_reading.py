@@ -11,6 +11,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import backend, reading
 from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret
 from tests.unit.helpers.program.recording import cluster, recorded
 
@@ -103,7 +104,7 @@ def test_secrets_stay_secret_and_whole_numbers_whole():
 
 def test_output_that_a_transform_has_made_secret_still_shows_the_members():
     state = copy.deepcopy(STATE)
-    for each in of_type(state, resource_types.COMMAND):
+    for each in of_type(state, REMOTE_COMMAND):
         each["outputs"]["stdout"] = as_secret(each["outputs"].get("stdout"))
     assert from_export(state).instances == from_export(STATE).instances
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.model import resource_types
 from etcd_component.state import former_inputs, last_update, results
 from etcd_component.state.decoding.stack import from_export
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret, is_secret, replace_secrets
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import ENCRYPTED, export
@@ -74,7 +74,7 @@ def test_encrypted_passwords_are_empty(revealed):
 def test_a_command_of_the_program_itself_is_not_decoded(revealed, name):
     before = from_export(revealed)
     inputs = {"create": "echo \\\n 'open", "stdin": "no JSON", "connection": as_secret({})}
-    kind = resource_types.COMMAND
+    kind = REMOTE_COMMAND
     own = {"urn": f"urn:pulumi:test::etcd::{kind}::{name}", "type": kind, "inputs": inputs}
     revealed["deployment"]["resources"].append(own)
     after = from_export(revealed)

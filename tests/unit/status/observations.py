@@ -14,11 +14,12 @@ import pytest
 from etcd_component import model
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
-from etcd_component.model.resource_types import CLUSTER, COMMAND, STASH
+from etcd_component.model.resource_types import CLUSTER, STASH
 from etcd_component.remote_agent import mock_run
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Situation
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
@@ -49,7 +50,7 @@ def exported(*models: model.Cluster) -> dict[str, Any]:
         )
 
     def outputs(kind: str, resource: Registered) -> dict[str, Any]:
-        if kind == COMMAND:
+        if kind == REMOTE_COMMAND:
             return {"stdout": mock_run.output(resource.inputs)}
         return {"output": resource.inputs["input"]} if kind == STASH else resource.outputs
 

@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component import render
 from etcd_component.model import resource_names
@@ -15,13 +14,14 @@ from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render.desired_state import SCHEMA, access_digest, passwords_digest
 from etcd_component.resources.engine import ordering, placeholders
 from etcd_component.resources.engine.rerun_triggers import Scripts
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.steps.instance import Instance
 from etcd_component.resources.steps.instance.steps import Steps
 
 
 def join(
     instance: Instance, bootstrap: pulumi.Stash, after: Sequence[pulumi.Resource]
-) -> remote.Command:
+) -> StepCommand:
     """Bootstrap the cluster, join it, or rejoin, once all in `after` are done.
 
     Done when the member runs in the cluster. The `output` of `bootstrap` is the cluster token,
@@ -75,7 +75,7 @@ def remove(
     removal: Removal,
     reason: Step,
     after: Sequence[pulumi.Resource] = (),
-) -> remote.Command:
+) -> StepCommand:
     """Remove a member whose machine is gone, through the node of another one.
 
     `reason` is `lost`, or `former` for one that never joined.
@@ -102,7 +102,7 @@ def remove(
 
 def roll_out(
     instance: Instance, after: Sequence[pulumi.Resource], order: pulumi.ResourceOptions
-) -> remote.Command:
+) -> StepCommand:
     """Restart the member, if needed, behind the health gate, once all in `after` are done.
 
     `order` makes it wait for further steps, on which it does not depend.

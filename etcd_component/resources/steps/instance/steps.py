@@ -4,12 +4,12 @@ from collections.abc import Sequence
 from typing import Any
 
 import pulumi
-from pulumi_command import remote
 
 from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan.types import ClusterPlan, MemberPlan
 from etcd_component.render import NODE_PROGRAM
+from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.steps.commands import Machine
 from etcd_component.resources.steps.context import ClusterContext
 
@@ -84,7 +84,7 @@ class Steps:
         *options: str | Sequence[str],
         opts: pulumi.ResourceOptions,
         stdin: pulumi.Input[str] | None = None,
-    ) -> remote.Command:
+    ) -> StepCommand:
         """Register a step that runs the agent's command of the same name."""
         create = self.command(step, *options)
         return self.machine.run(self.name(step), create=create, stdin=stdin, opts=opts)

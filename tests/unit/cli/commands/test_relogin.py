@@ -11,7 +11,8 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import User
 from etcd_component.state import editing, last_update
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import login_of, revealed
+from etcd_component.state.steps import login_of
+from etcd_component.state.values import revealed
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.program.recording import Recording, cluster
 from tests.unit.helpers.state.ssh_logins import (

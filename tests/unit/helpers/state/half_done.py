@@ -2,6 +2,7 @@
 
 from etcd_component.model import resource_types
 from etcd_component.state.last_update import parse
+from etcd_component.state.steps import REMOTE_COMMAND
 from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import export
 
@@ -48,7 +49,7 @@ def _merged(done, old):
 
 
 def _is_step(resource):
-    return resource["type"] == resource_types.COMMAND
+    return resource["type"] == REMOTE_COMMAND
 
 
 def _by_urn(state):

@@ -10,7 +10,7 @@ from etcd_component.observe.connections import logins, outdated_logins
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state import last_update
-from etcd_component.state.values import login_of
+from etcd_component.state.steps import login_of
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of

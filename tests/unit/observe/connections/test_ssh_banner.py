@@ -16,6 +16,7 @@ from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe.connections import ssh_banner
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.ssh import dial
 from tests.listeners import stop_listening
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of
@@ -33,14 +34,14 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Iterator[Serve]:
     With `close`, it then closes the connection; otherwise it leaves it open. The check waits for
     a server that will answer without a limit, and for the others briefly.
     """
-    silent, sends_banner = set(), ssh_banner._sends_banner
+    silent, sends_banner = set(), dial._sends_banner
 
     def check(connected, deadline):
         is_silent = connected.getpeername()[1] in silent
         return sends_banner(connected, time.monotonic() + 0.1 if is_silent else deadline)
 
     monkeypatch.setattr(ssh_banner, "SECONDS", NEVER)
-    monkeypatch.setattr(ssh_banner, "_sends_banner", check)
+    monkeypatch.setattr(dial, "_sends_banner", check)
     with contextlib.ExitStack() as stack:
 
         def start(*texts: bytes, close: bool = False) -> int:
@@ -128,8 +129,8 @@ def test_a_refused_or_closed_connection_is_not_reported(serve: Serve) -> None:
 
 
 def test_all_ports_are_checked_in_parallel(serve, monkeypatch):
-    together, check = threading.Barrier(20), ssh_banner._Port.check
-    monkeypatch.setattr(ssh_banner._Port, "check", lambda *call: (together.wait(60), check(*call)))
+    together, check = threading.Barrier(20), dial._Port.check
+    monkeypatch.setattr(dial._Port, "check", lambda *call: (together.wait(60), check(*call)))
     assert len(silent_ports(plan_for([serve() for _ in range(20)]))) == 20
 
 

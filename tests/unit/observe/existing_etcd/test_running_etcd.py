@@ -1,5 +1,8 @@
 """A first preview logs in only where an etcd may run, and says so if one is in the way."""
 
+import io
+import socket
+
 import pytest
 
 from etcd_component.observe.existing_etcd import running_etcd
@@ -31,15 +34,16 @@ ELSEWHERE = {"etcd_port": 2479, "etcd_peer_port": 2480, "etcd_data": "/srv/etcd"
 def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
     asked = []
 
-    def connect(_host, port):
-        if port in errors:
-            raise errors[port]
+    def connect(address, _seconds):
+        if error := errors.get(address[1]):
+            raise error
+        return io.BytesIO()
 
     def inspect(nodes, _request, _seconds):
         asked.extend(nodes)
         return [Inspection(node, (found(),)) for node in nodes]
 
-    monkeypatch.setattr(running_etcd, "_connect", connect)
+    monkeypatch.setattr(socket, "create_connection", connect)
     monkeypatch.setattr(running_etcd, "inspect", inspect)
     plan = observation.other_etcd(
         in_run(stack_plan_of(FIRST, declared(**variables)), is_preview=True)

@@ -6,8 +6,9 @@ import pulumi
 import pytest
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
-from etcd_component.model.resource_types import COMMAND, INSTANCE
+from etcd_component.model.resource_types import INSTANCE
 from etcd_component.state.last_update import Resource
+from etcd_component.state.steps import REMOTE_COMMAND, StepKind
 from tests.unit.helpers.program import recording
 from tests.unit.helpers.state.exported import state_after
 from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
@@ -134,9 +135,13 @@ def test_monitor_waits_for_its_machine_and_its_clusters():
 def test_refused_replacement_is_reported_under_its_own_cluster(monkeypatch, name):
     before = state_after(record(two))
     if name.endswith("node"):  # The recording has no parents in its URNs.
-        urn = f"urn:pulumi:test::etcd::{INSTANCE}${COMMAND}::{name}"
+        urn = f"urn:pulumi:test::etcd::{INSTANCE}${REMOTE_COMMAND}::{name}"
         before = replace(
-            before, resources=(*before.resources, Resource(urn, COMMAND, tainted=False))
+            before,
+            resources=(
+                *before.resources,
+                Resource(urn, REMOTE_COMMAND, tainted=False, step_kind=StepKind.COMMAND),
+            ),
         )
     monkeypatch.setenv("PULUMI_OPTION_REPLACE", f"**::{name}")
     with pytest.raises(pulumi.RunError, match=f"(?s)^cluster {name[:3]}: .*--replace {name}"):

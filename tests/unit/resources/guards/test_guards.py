@@ -6,6 +6,7 @@ import pytest
 from etcd_component.model import Backup, Client, Monitor, Permission, Restore, resource_types
 from etcd_component.preview import removals
 from etcd_component.state import last_update
+from etcd_component.state.steps import REMOTE_COMMAND
 from tests.unit.helpers.program.recording import FAILED, Recording, cluster, node, record, recorded
 from tests.unit.helpers.state.exported import export, stack_of, state_after
 
@@ -87,7 +88,7 @@ def test_dependents_of_an_instance_hold_nothing_that_is_not_its_own(instance, re
     for key in deleted - own:
         resource = resources[key]
         is_marker = resource.name in {"etcd-ready", "etcd-safeguard"}
-        assert is_marker or resource.type == resource_types.COMMAND, key
+        assert is_marker or resource.type == REMOTE_COMMAND, key
         assert "delete" not in resource.inputs or resource.deleted_with in names, key
 
 
