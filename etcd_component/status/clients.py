@@ -3,25 +3,23 @@
 from dataclasses import replace
 
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.status.findings.clients.copies import copy_findings
-from etcd_component.status.findings.clients.handovers import handover_findings
-from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
 from etcd_component.status.findings.clients.view import ClientsView
+from etcd_component.status.findings.finders import FinderStage, find
 from etcd_component.status.results import ClientsReport, Observation, Report
 
 
 def with_clients(report: Report, seen: Observation, reading: ScopesReading, stack: str) -> Report:
     """Add the clients to a report, if there is anything to say about them."""
     view, rows = ClientsView(seen, reading, report.has_quorum, stack), []
-    findings = [*copy_findings(seen.cluster, stack, seen.agreed_time)]
+    findings = find(FinderStage.COPIES, seen.cluster, stack, seen.agreed_time)
     for client in (each.client for each in seen.cluster.hosted if each.client.name in seen.servers):
         obstacles = view.obstacles(client)
         for row in view.rows(client):
-            found = [*server_findings(row, obstacles, view)]
+            found = find(FinderStage.SERVER, row, obstacles, view)
             rows.append(replace(row, is_healthy=all(each.note for each in found)))
             findings += found
-        findings += unlisted_findings(client, obstacles, view)
-    findings += handover_findings(view)
+        findings += find(FinderStage.CLIENT, client, obstacles, view)
+    findings += find(FinderStage.HANDOVERS, view)
     findings.sort(key=lambda each: (each.note, each.type.urgency))
     if not (findings or seen.cluster.hosted):
         return report

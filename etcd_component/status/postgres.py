@@ -1,19 +1,18 @@
-"""The report on PostgreSQL, made from Patroni's keys. No input or output.
+"""The report on PostgreSQL, made from Patroni's keys by its stages of `FINDERS`.
 
-Only `etcd-cluster status` uses it, so its findings reach no preview and no update.
+It has no input or output. Only `etcd-cluster status` uses it, so its findings reach no
+preview and no update.
 """
 
 from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY
-from etcd_component.shared.diagnosis.finding_type import Trait
+from etcd_component.shared.diagnosis.finding_type import Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
-from etcd_component.status.findings.postgres import etcd_faults, leaders, missing_keys
-from etcd_component.status.findings.postgres.compatibility import release_findings, time_findings
-from etcd_component.status.findings.postgres.rejections import rejection_findings
+from etcd_component.status.findings.finders import FinderStage, find
+from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.findings.restores import TWO_CLUSTERS
 from etcd_component.status.results import Finding, Observation, PostgresReport, Report, ScopeRow
 
 
@@ -28,8 +27,7 @@ def with_postgres(
     view = PostgresView(replace(etcd, stack=stack), observation, reading)
     rows = sorted((_row(scope, view) for scope in reading.scopes), key=_rank)
     findings = [
-        *missing_keys.reading_findings(view),
-        *etcd_faults.alarm_findings(view),
+        *find(FinderStage.POSTGRES, view),
         *(finding for row in rows for finding in row.findings),
         *_of_unused_clients(view),
     ]
@@ -45,31 +43,24 @@ def _rank(row: ScopeRow) -> tuple[bool, ...]:
 
 def _row(scope: Scope, view: PostgresView) -> ScopeRow:
     row = ScopeRow(scope, view.clients(scope.prefix))
-    if view.etcd.sides or any(each.type is TWO_CLUSTERS for each in view.etcd.findings):
-        return replace(row, findings=(etcd_faults.split_finding(scope, view),))
-    if not view.etcd.has_quorum:
-        return replace(row, findings=(etcd_faults.quorum_finding(scope, view),))
+    if view.is_split or not view.etcd.has_quorum:
+        return replace(row, findings=tuple(find(FinderStage.SCOPE_IN_FAULT, scope, view)))
     return row if view.reading.is_stale else _with_current_keys(row, view)
 
 
 def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
     scope = row.scope
-    states = [*leaders.leader_findings(scope, view)]
-    outage = next((each for each in states if Trait.OUTAGE in each.type.traits), None)
-    is_cut_off = outage is not None and outage.type in leaders.CUT_OFF
-    causes = [
-        *rejection_findings(scope, view, is_cut_off=is_cut_off),
-        *release_findings(scope, view),
-    ]
+    found = find(FinderStage.SCOPE, scope, view)
+    outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
+    causes = [each for each in found if each.type.urgency is Urgency.CAUSE]
     is_explained = view.is_full or any(not each.note for each in causes)
     if outage and is_explained:
         # A scope that still has a login is cut off rather than retired, so its keys must stay.
         retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
-        states[states.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
-    may_run = scope.is_paused or (is_cut_off and scope.is_failsafe)
+        found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
+    may_run = scope.is_paused or (leaders.is_cut_off(scope, view) and scope.is_failsafe)
     has_primary = None if outage and may_run else not outage
-    findings = (*causes, *states, *time_findings(scope, view))
-    return replace(row, findings=findings, has_primary=has_primary)
+    return replace(row, findings=tuple(found), has_primary=has_primary)
 
 
 def _of_unused_clients(view: PostgresView) -> Iterator[Finding]:
@@ -78,6 +69,4 @@ def _of_unused_clients(view: PostgresView) -> Iterator[Finding]:
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):
         is_used = any(each.prefix.startswith(prefix) for each in view.reading.scopes)
         if not (is_used or prefix.startswith(view.reading.skipped)):
-            scope = Scope(prefix, name=prefix)
-            yield from rejection_findings(scope, view, is_cut_off=True)
-            yield missing_keys.unused_finding(scope, view)
+            yield from find(FinderStage.UNUSED_PREFIX, Scope(prefix, name=prefix), view)

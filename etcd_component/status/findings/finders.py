@@ -6,6 +6,9 @@ from enum import Enum, auto
 from etcd_component.status.findings.backups import backup_findings
 from etcd_component.status.findings.ca_expiry import ca_expiry_findings
 from etcd_component.status.findings.causes import cause_findings
+from etcd_component.status.findings.clients.copies import copy_findings
+from etcd_component.status.findings.clients.handovers import handover_findings
+from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
 from etcd_component.status.findings.cluster import cluster_findings
 from etcd_component.status.findings.defrag import defrag_findings
 from etcd_component.status.findings.disks import space_findings
@@ -16,18 +19,27 @@ from etcd_component.status.findings.lost_writes import lost_write_findings
 from etcd_component.status.findings.members import member_findings
 from etcd_component.status.findings.mounts import mount_findings
 from etcd_component.status.findings.no_answer import limit_findings
+from etcd_component.status.findings.postgres.compatibility import release_findings, time_findings
+from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
+from etcd_component.status.findings.postgres.leaders import leader_findings
+from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
+from etcd_component.status.findings.postgres.rejections import rejection_findings
 from etcd_component.status.findings.restores import restore_findings
 from etcd_component.status.findings.split_brain import split_findings
 from etcd_component.status.findings.unfinished import adoption_findings, unfinished_findings
 from etcd_component.status.findings.unformed import bootstrap_findings, login_findings
 from etcd_component.status.findings.unrecorded_members import unrecorded_findings
 from etcd_component.status.findings.zones import zone_findings
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import Finding
 
 
 class FinderStage(Enum):
-    """The stage decides when a function runs, and so which filters see its findings."""
+    """The stage decides when a function runs, what it gets, and which filters see its findings.
 
+    All functions of a stage have the same parameters.
+    """
+
+    # The report on etcd, which a preview uses too. `triage/pipeline.py` passes a `ClusterView`.
     HEALTH = auto()
     """The first stage, for a formed cluster. A new function almost always belongs here."""
     UNFORMED = auto()
@@ -37,10 +49,30 @@ class FinderStage(Enum):
     UNFINISHED = auto()
     """The stage after all hiding, because its advice depends on the remaining findings."""
     SPLIT_BRAIN = auto()
-    """The last stage, so that no filter changes its advice."""
+    """The last stage on etcd, so that no filter changes its advice."""
+
+    # The report on PostgreSQL. `status/postgres.py` passes a `PostgresView`, after any scope.
+    POSTGRES = auto()
+    """Once, for what concerns all scopes."""
+    SCOPE = auto()
+    """For each scope whose keys are current. A new function on PostgreSQL usually belongs here."""
+    SCOPE_IN_FAULT = auto()
+    """The stage that replaces SCOPE while etcd is split or has no quorum."""
+    UNUSED_PREFIX = auto()
+    """For an empty scope at each declared prefix that has no keys."""
+
+    # The report on clients. `status/clients.py` passes a `ClientsView` last, except to COPIES.
+    COPIES = auto()
+    """Once, for the clients without `hosts`, of which only the state knows anything."""
+    SERVER = auto()
+    """For each server of a client. A problem here makes that server unhealthy."""
+    CLIENT = auto()
+    """For each client whose servers were asked."""
+    HANDOVERS = auto()
+    """Once, and last, because its advice refers to the other findings."""
 
 
-FINDERS: Mapping[FinderStage, tuple[Callable[[ClusterView], Iterable[Finding]], ...]] = {
+FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
     FinderStage.HEALTH: (
         adoption_findings,
         clock_findings,
@@ -63,5 +95,18 @@ FINDERS: Mapping[FinderStage, tuple[Callable[[ClusterView], Iterable[Finding]], 
     FinderStage.RESTORE: (restore_findings,),
     FinderStage.UNFINISHED: (unfinished_findings,),
     FinderStage.SPLIT_BRAIN: (split_findings,),
+    FinderStage.POSTGRES: (reading_findings, alarm_findings),
+    FinderStage.SCOPE: (rejection_findings, release_findings, leader_findings, time_findings),
+    FinderStage.SCOPE_IN_FAULT: (fault_findings,),
+    FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings),
+    FinderStage.COPIES: (copy_findings,),
+    FinderStage.SERVER: (server_findings,),
+    FinderStage.CLIENT: (unlisted_findings,),
+    FinderStage.HANDOVERS: (handover_findings,),
 }
-"""Within a stage, the report keeps this order, except that it puts causes first."""
+"""Within a stage, a report keeps this order, except that it puts causes or urgent ones first."""
+
+
+def find(stage: FinderStage, *arguments: object) -> list[Finding]:
+    """Return the findings of all functions of a stage."""
+    return [finding for finder in FINDERS[stage] for finding in finder(*arguments)]

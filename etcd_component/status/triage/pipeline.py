@@ -1,9 +1,9 @@
-"""The pure pipeline of the stages of `FINDERS`, and of the filters between them."""
+"""The pure pipeline of the stages of `FINDERS` on etcd, and of the filters between them."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
-from etcd_component.status.findings.finders import FINDERS, FinderStage
+from etcd_component.status.findings.finders import FinderStage, find
 from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.triage.explained_by_fault import (
     hide_by_failed_disks,
@@ -46,8 +46,7 @@ def findings_of(view: ClusterView) -> tuple[Finding, ...]:
 
 def _find(view: ClusterView, stage: FinderStage) -> ClusterView:
     """Put the findings of a stage before those of the earlier stages, which they may explain."""
-    found = (finding for finder in FINDERS[stage] for finding in finder(view))
-    return replace(view, findings=(*found, *view.findings))
+    return replace(view, findings=(*find(stage, view), *view.findings))
 
 
 def _filter(view: ClusterView, *filters: Callable[[ClusterView], Iterable[Finding]]) -> ClusterView:

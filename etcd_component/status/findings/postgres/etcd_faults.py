@@ -42,7 +42,12 @@ SPLIT = FindingType(
 )
 
 
-def quorum_finding(scope: Scope, view: PostgresView) -> Finding:
+def fault_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+    """Report what a split brain or a lost quorum means for a scope."""
+    yield _split_finding(scope, view) if view.is_split else _quorum_finding(scope, view)
+
+
+def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
     """Say what Patroni does without a quorum, to judge by the last keys of a scope.
 
     It names no primary, because the keys' member may have missed a failover.
@@ -91,7 +96,7 @@ def alarm_findings(view: PostgresView) -> Iterator[Finding]:
         )
 
 
-def split_finding(scope: Scope, view: PostgresView) -> Finding:
+def _split_finding(scope: Scope, view: PostgresView) -> Finding:
     """Name the leader that each side of a split brain has for a scope."""
     members: dict[str, list[str]] = {}
     for member in view.etcd.cluster.members:

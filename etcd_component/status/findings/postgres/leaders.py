@@ -85,6 +85,12 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         yield Finding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
 
 
+def is_cut_off(scope: Scope, view: PostgresView) -> bool:
+    """Tell whether Patroni does not reach etcd, which also holds for a scope without keys."""
+    outage = _outage(scope, view)
+    return outage is not None and outage[0] in CUT_OFF
+
+
 def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
     leader = scope.leading
     # etcd logs no denied read, so only the roles can show that a client has lost its rights.

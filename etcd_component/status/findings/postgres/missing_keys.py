@@ -50,7 +50,7 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
         yield Finding(NOT_SEARCHED, problem, note=True)
 
 
-def unused_finding(scope: Scope, view: PostgresView) -> Finding:
+def unused_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
     """Note a declared prefix that has no keys."""
     check = f"if Patroni runs, check its `scope` and `namespace`, and that it is {FIXED_PATRONI}"
     problem = "a client is declared for it, but Patroni has written no keys yet"
@@ -58,4 +58,4 @@ def unused_finding(scope: Scope, view: PostgresView) -> Finding:
     if orphans := sorted(printable(each) for each in needed if not view.clients(each)):
         problem += f". It has keys below {some_of(orphans)}, for which no client is declared"
         check = f"correct the client's `prefix` if {scope.prefix} is a typo. Otherwise, {check}"
-    return Finding(NO_KEYS, problem, by_hand(Action.LOOK, check), scope.name, note=True)
+    yield Finding(NO_KEYS, problem, by_hand(Action.LOOK, check), scope.name, note=True)

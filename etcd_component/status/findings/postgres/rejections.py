@@ -10,6 +10,7 @@ from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.diagnosis.rejections import HANDSHAKE, LOGIN, PERMISSION, Rejection
 from etcd_component.shared.patroni.scope import Scope
+from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import Finding
 
@@ -36,11 +37,11 @@ WRITE_DENIED = FindingType(
 _TYPES = {LOGIN: LOGIN_REJECTED, HANDSHAKE: HANDSHAKE_FAILED, PERMISSION: WRITE_DENIED}
 
 
-def rejection_findings(scope: Scope, view: PostgresView, *, is_cut_off: bool) -> Iterator[Finding]:
+def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
     """Report each kind of rejection. It is a note if the leader has renewed its lease since."""
     if not view.rejections:
         return
-    writers = view.access.writers(scope.prefix)
+    writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(scope, view)
     own = [each for each in view.rejections if _is_own(each, scope, writers)]
     found, label = _current(own, scope), "the cause"
     if is_cut_off and not found:

@@ -9,6 +9,7 @@ from etcd_component.shared.diagnosis.rejections import Rejection
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.findings.restores import TWO_CLUSTERS
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.triage.fix import runnable
 
@@ -30,6 +31,11 @@ class PostgresView:
     def is_full(self) -> bool:
         """Tell whether etcd refuses writes under the alarm NOSPACE."""
         return any(alarm.kind == "NOSPACE" for alarm in self.etcd.raised)
+
+    @property
+    def is_split(self) -> bool:
+        """Tell whether etcd has a split brain or a second cluster."""
+        return bool(self.etcd.sides) or any(e.type is TWO_CLUSTERS for e in self.etcd.findings)
 
     @property
     def is_quorum_lost(self) -> bool:

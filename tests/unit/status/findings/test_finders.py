@@ -2,7 +2,10 @@
 
 import ast
 import functools
+import inspect
 import re
+
+import pytest
 
 from dev.reference.findings_page import declared_types
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
@@ -36,16 +39,37 @@ def used_names(trees):
 
 
 def test_every_function_that_finds_things_is_on_the_list():
-    """A helper does not take the view, and another function calls it."""
+    """A helper is private or takes no view, and another function calls it."""
     listed = {(each.__module__, each.__name__) for stage in FinderStage for each in FINDERS[stage]}
     used = used_names(users_of_findings().values())
     for path, tree in trees("status/findings/").items():
         module = f"{PACKAGE.name}.{path.removesuffix('.py').replace('/', '.')}"
         for node in tree.body:
             if isinstance(node, ast.FunctionDef) and "Finding" in ast.unparse(node.returns or node):
-                is_helper = node.name.startswith("_") or "ClusterView" not in ast.unparse(node.args)
+                is_helper = node.name.startswith("_") or "View" not in ast.unparse(node.args)
                 runs = node.name in used if is_helper else (module, node.name) in listed
                 assert runs, f"add {node.name} of {path} to FINDERS"
+
+
+@pytest.mark.parametrize("stage", FinderStage)
+def test_a_stage_is_run_and_its_functions_have_the_same_parameters(stage):
+    run = {
+        ast.unparse(argument)
+        for tree in trees("status/").values()
+        for node in ast.walk(tree)
+        if called(node) in {"find", "_find"}
+        for argument in node.args
+    }
+    assert str(stage) in run
+    signatures = map(inspect.signature, FINDERS[stage])
+    types = {tuple(each.annotation for each in found.parameters.values()) for found in signatures}
+    assert len(types) == 1
+
+
+def test_no_report_calls_a_function_of_the_list_itself():
+    listed = {each.__name__ for stage in FinderStage for each in FINDERS[stage]}
+    reports = {*trees("status/")} - {*trees("status/findings/")}
+    assert not listed & used_names(sources()[path] for path in reports)
 
 
 def test_no_finding_is_made_outside_the_folder_of_findings():
