@@ -30,8 +30,9 @@ cat /etc/etcd/etcd/etcd.yaml
 ls -lR /data /etc/etcd /run/etcd-node
 """
 _NO_REVIEW = """
-from etcd_component.resources.review.phases import UpdateReview
-UpdateReview._refuse = lambda _: None
+from etcd_component.plan.checks import CHECKS, CheckStage
+for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):
+    CHECKS[stage] = []
 """
 
 

@@ -7,6 +7,7 @@ reads `StackPlan.observed`, which `observe` has filled before its stage.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
+from itertools import takewhile
 from typing import Final
 
 from etcd_component.plan import conflicts
@@ -41,7 +42,10 @@ Check = Callable[[StackPlan], Iterable[Problem]]
 
 
 class CheckStage(Enum):
-    """A review runs the stages in this order, and ends at the first that has a refusal."""
+    """A review runs the stages in this order, and ends at the first that has a refusal.
+
+    Those after ADVICE have no order among them, because each waits for an event of the engine.
+    """
 
     REPLACEMENT = auto()
     """Pulumi is told to replace resources, perhaps those of a cluster that is not under review."""
@@ -73,11 +77,14 @@ class CheckStage(Enum):
     """A preview has tried the logins of the steps that will run."""
 
 
-PREFLIGHT: Final = (
-    CheckStage.REPLACEMENT,
-    CheckStage.PRECONDITION,
-    CheckStage.EDIT,
-    CheckStage.PREDICTION,
+BEFORE_SUMMARY: Final = tuple(takewhile(lambda stage: stage is not CheckStage.ADVICE, CheckStage))
+"""A review runs these stages before it describes the update."""
+OF_MACHINES: Final = frozenset(
+    {CheckStage.MACHINES, CheckStage.ABSENT, CheckStage.UNDO_DESTROY, CheckStage.CONNECTIONS}
+)
+"""These stages judge only what machines have answered, so a review without machines skips them."""
+PREFLIGHT: Final = tuple(
+    stage for stage in BEFORE_SUMMARY if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
 )
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 

@@ -10,9 +10,10 @@ from dev.driver.stack import Stack
 UNREVIEWED_PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster, by_cluster, load
-from etcd_component.resources.review.phases import UpdateReview
+from etcd_component.plan.checks import CHECKS, CheckStage
 
-UpdateReview._refuse = lambda _: None
+for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):
+    CHECKS[stage] = []
 (model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters
 options = json.loads(os.environ.get("OPTIONS", "{}"))
 if options.get("parent"):

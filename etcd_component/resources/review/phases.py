@@ -17,7 +17,7 @@ from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import BEFORE_SUMMARY, OF_MACHINES, CheckStage, checked
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import removals
@@ -68,12 +68,10 @@ class UpdateReview:
         """Run the phases before the registration. Raises InvalidInventory or RunError."""
         plan = self._in_context(planning.first_plan(self._given, self._run))
         self._plan = edit.observed(plan, may_connect=self._may_connect)
-        self._refuse()
-        if self._has_machines:
-            self._plan = self._ask_machines(self._plan)
-        self._check(CheckStage.OBSERVED, self._plan)
+        for stage in filter(self._applies, BEFORE_SUMMARY):
+            plan = self._observed_for(stage, self._plan) if self._has_machines else self._plan
+            self._plan = self._check(stage, plan)
         if self._plan.run.is_preview:
-            self._check(CheckStage.PREDICTION, self._plan)
             self._start_drift()
         elif self._may_connect:
             self._start_reading_scopes()
@@ -103,19 +101,27 @@ class UpdateReview:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         self._report.monitor_summary(self._plan, clusters)
 
-    def _refuse(self) -> None:
-        for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):
-            self._check(stage, self._plan)
+    def _applies(self, stage: CheckStage) -> bool:
+        if stage is CheckStage.PREDICTION:
+            return self._plan.run.is_preview
+        return self._has_machines or stage not in OF_MACHINES
 
-    def _ask_machines(self, plan: StackPlan) -> StackPlan:
-        plan = self._check(CheckStage.MACHINES, machines.asked(plan, self._run))
-        plan = machines.recognised(plan, self._run)
-        plan = self._check(CheckStage.ABSENT, observation.absent_machines(plan))
-        plan = self._check(CheckStage.UNDO_DESTROY, observation.leaving_members(plan))
-        plan = self._check(CheckStage.CONNECTIONS, observation.connections(plan))
-        plan = observation.adoptions(plan, self._report.warn)
-        plan = observation.restores(plan, self._run, self._report.warn_minor)
-        return observation.other_etcd(plan)
+    def _observed_for(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
+        """Ask the machines what the checks of a stage read."""
+        match stage:
+            case CheckStage.MACHINES:
+                return machines.asked(plan, self._run)
+            case CheckStage.ABSENT:
+                return observation.absent_machines(machines.recognised(plan, self._run))
+            case CheckStage.UNDO_DESTROY:
+                return observation.leaving_members(plan)
+            case CheckStage.CONNECTIONS:
+                return observation.connections(plan)
+            case CheckStage.OBSERVED:
+                plan = observation.adoptions(plan, self._report.warn)
+                plan = observation.restores(plan, self._run, self._report.warn_minor)
+                return observation.other_etcd(plan)
+        return plan
 
     def _start_drift(self) -> None:
         """Ask the nodes for their drift while the resources are registered."""

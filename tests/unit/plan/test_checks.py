@@ -9,9 +9,17 @@ from etcd_component import InvalidInventory, Review
 from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
-from etcd_component.plan.checks import CHECKS, PREFLIGHT, CheckStage, checked
+from etcd_component.plan.checks import (
+    BEFORE_SUMMARY,
+    CHECKS,
+    OF_MACHINES,
+    PREFLIGHT,
+    CheckStage,
+    checked,
+)
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import Problem
+from etcd_component.resources.review import phases
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import called, sources
@@ -198,10 +206,56 @@ def test_no_other_code_refuses_an_update_with_a_configuration_error():
     assert found == {*MAY_RAISE}, "yield a Problem from a listed check instead"
 
 
-def test_a_review_names_every_stage():
-    review = sources()[Review.__module__.partition(".")[2].replace(".", "/") + ".py"]
+def performed(monkeypatch, *, is_preview, has_machines):
+    """Return the stages and the observations of a review before the registration, in order."""
+    done = []
+
+    class Observer:
+        def __getattr__(self, name):
+            return lambda plan, *_: done.append(name) or plan
+
+    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
+    for module in ("machines", "observation"):
+        monkeypatch.setattr(phases, module, Observer())
+    for stage in CheckStage:
+        monkeypatch.setitem(CHECKS, stage, [lambda _, stage=stage: done.append(stage) or ()])
+    review = phases.UpdateReview(Configuration((cluster(1),), ()))
+    review._has_machines = has_machines
+    review.perform()
+    return done
+
+
+def test_a_review_runs_every_stage(monkeypatch):
+    """The stages that wait for the engine must be the argument of a call that checks."""
+    done = performed(monkeypatch, is_preview=True, has_machines=True)
+    stages = [each for each in done if isinstance(each, CheckStage)]
+    assert stages == [*CheckStage][: len(stages)]
+    later = {
+        ast.unparse(argument)
+        for node in ast.walk(sources()["resources/review/phases.py"])
+        if called(node) in {"checked", "_check"}
+        for argument in node.args
+    }
     assert [*CHECKS] == [*CheckStage]
-    assert {*references(review, {"CheckStage": "CheckStage"})} >= {*map(str, CheckStage)}
+    assert [each for each in CheckStage if each not in stages and str(each) not in later] == []
+
+
+def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypatch):
+    done = performed(monkeypatch, is_preview=False, has_machines=True)
+    before = {stage: done[done.index(stage) - 1] for stage in OBSERVED_BEFORE if stage in done}
+    assert before == {
+        CheckStage.MACHINES: "asked",
+        CheckStage.ABSENT: "absent_machines",
+        CheckStage.UNDO_DESTROY: "leaving_members",
+        CheckStage.CONNECTIONS: "connections",
+        CheckStage.OBSERVED: "other_etcd",
+    }
+
+
+def test_an_update_predicts_nothing_and_asks_no_machine_that_it_lacks(monkeypatch):
+    done = performed(monkeypatch, is_preview=False, has_machines=False)
+    skipped = {*OF_MACHINES, CheckStage.PREDICTION}
+    assert done == [*(each for each in BEFORE_SUMMARY if each not in skipped), CheckStage.ADVICE]
 
 
 def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):

@@ -42,7 +42,7 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(run, "current", lambda: run.EngineRun(previous))
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    monkeypatch.setattr(phases.UpdateReview, "_ask_machines", lambda _, plan: plan)
+    monkeypatch.setattr(phases.UpdateReview, "_observed_for", lambda _, _stage, plan: plan)
     monkeypatch.setattr(display, "warn", lambda text, *_, **__: warnings.append(text))
 
     def perform(answer):
