@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import shlex
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -16,7 +15,7 @@ from etcd_component.remote_agent import command_line
 from tests.unit.helpers.program.recording import Recording, cluster, recorded
 
 SHELLS = ("sh", "bash", "dash", "zsh", "fish", "tcsh")
-"""Common login shells. Each is tested if it is installed, and `sh` always is."""
+"""Common login shells. `dev/test` installs those that Debian lacks; a missing one fails."""
 
 HOSTILE = (
     *(
@@ -41,10 +40,6 @@ HOSTILE = (
 )
 
 
-def _shells() -> list[str]:
-    return [shell for shell in SHELLS if shutil.which(shell)]
-
-
 def _read_by(shell: str, script: str, printer: Path) -> list[list[str]]:
     """The arguments of each command line in a script, as this shell passes them to `sudo`."""
     done = subprocess.run(
@@ -67,7 +62,7 @@ def printer(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("shell", _shells())
+@pytest.mark.parametrize("shell", SHELLS)
 def test_every_login_shell_passes_special_characters_unchanged(shell: str, printer: Path) -> None:
     options = [*HOSTILE, *itertools.permutations(HOSTILE[:15], 2)]
     line = command_line.command_line(["sudo"], options)
@@ -101,7 +96,7 @@ def test_every_login_shell_reads_the_command_lines_of_a_cluster_unchanged(
     assert len(lines) > 20
     for line in lines:
         assert line.startswith("sudo -n "), line
-    for shell in _shells():
+    for shell in SHELLS:
         read = _read_by(shell, "\n".join(lines), printer)
         for line, arguments in zip(lines, read, strict=True):
             # Quoted again, the arguments give the same command line.
@@ -114,9 +109,6 @@ def test_every_login_shell_reads_the_command_lines_of_a_cluster_unchanged(
 )
 @pytest.mark.parametrize("shell", ["sh", "bash", "dash"])
 def test_an_incomplete_script_runs_no_command(shell: str, text: str) -> None:
-    if not shutil.which(shell):
-        assert shell != "sh"
-        return
     assert subprocess.run([shell, "-n"], input=text, text=True, check=False).returncode == 0
     for cut in (10, 300, 2000, len(text) // 2, len(text) - 40, len(text) - 3):
         done = subprocess.run(
@@ -133,7 +125,7 @@ def test_an_incomplete_script_runs_no_command(shell: str, text: str) -> None:
         assert done.stdout == ""
 
 
-@pytest.mark.parametrize("shell", _shells())
+@pytest.mark.parametrize("shell", SHELLS)
 def test_every_login_shell_runs_the_agent_from_standard_input(shell: str) -> None:
     line, program = command_line.loaded(["help"])
     done = subprocess.run([shell, "-c", line], input=program, capture_output=True, check=False)

@@ -236,6 +236,27 @@ def test_a_connection_that_comes_back_is_not_taken_for_that_of_patroni():
         SharedHosts(log_level="error").roll_out()
 
 
+class SecondProgram(Site):
+    """Another program on the primary's host uses a changed member, and Patroni always returns."""
+
+    def connect(self, host, *, skips):
+        if host != "primary":
+            super().connect(host, skips=skips)
+
+    def handshakes(self, names, hosts, action=LOOK):
+        seen = super().handshakes(names, hosts, action)
+        if first := seen.get(NAMES[0]):
+            seen[NAMES[0]] = replace(first, connected=(*first.connected, "primary"))
+        return seen
+
+
+def test_the_connection_of_another_program_does_not_prove_that_patroni_has_moved():
+    site = SecondProgram()
+    with pytest.raises(UnprovenError, match="unknown which member Patroni on a uses"):
+        site.roll_out()
+    assert (site.changed, site.at["primary"]) == ([*NAMES[:2]], NAMES[2])
+
+
 def test_a_scope_whose_servers_are_shown_is_not_disturbed():
     for proven, disturbed in (([MAIN.prefix], set()), (["/other/"], {"primary", "replica"})):
         site = Site()

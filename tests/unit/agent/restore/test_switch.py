@@ -96,6 +96,22 @@ def test_the_newer_keys_of_another_member_are_written_and_not_printed(joined, ed
     assert not (joined.data / "restore-1").exists()
 
 
+def test_no_read_or_watch_can_get_the_old_keys_of_any_scope(joined, edits):
+    other = {key.replace("/pg/", "/other/"): value for key, value in scope("past").items()}
+    databases.write_member(joined.data / "restore-1/member", keys=scope("past") | other)
+    revisions = []
+
+    def answer(path, *_):
+        if path == "kv/txn":
+            revisions.append(100 + len(revisions))
+        return {"ID": 1, "header": {"revision": max(revisions, default=0)}}
+
+    edits.side_effect = answer
+    joined.run(SWITCH)
+    assert revisions == [100, 101]
+    edits.assert_called_with("kv/compaction", {"revision": 101})
+
+
 def test_an_interrupted_switch_reads_the_data_that_it_has_set_aside(joined, edits):
     (joined.data / "member").rename(joined.data / "member.before-restore-1-20261221-074121")
     joined.run(SWITCH)

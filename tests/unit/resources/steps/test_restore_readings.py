@@ -1,14 +1,19 @@
 """What the program asks the nodes about Patroni for a restore."""
 
+import asyncio
 import json
 from dataclasses import replace
+from types import SimpleNamespace
 
+import pulumi
 import pytest
 
 from etcd_component.model import Restore
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.preview.changes.restore import replacement
-from etcd_component.resources.steps.restore_readings import transfer
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.steps.restore_readings import passed_on, transfer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import nodes
@@ -39,6 +44,31 @@ def test_the_seed_gets_the_readings_that_exist_on_its_standard_input(calls):
     words, stdin = calls[-1]
     assert (words[0], json.loads(stdin)) == ("restore-receive", [{"config": "secret"}])
     assert "secret" not in " ".join(words)
+
+
+@pytest.mark.parametrize(
+    ("failed", "owner", "commands"),
+    [
+        ([], "owner", ["restore-read", "restore-receive"]),
+        (["etcd-2-restore-stop"], "owner", []),
+        ([], None, []),
+    ],
+)
+def test_keys_are_passed_on_only_after_all_stops_and_with_a_known_owner(
+    calls, monkeypatch, failed, owner, commands
+):
+    """A member that has not stopped still takes writes, so its keys would not be the last."""
+    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: False)
+    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
+    monkeypatch.setattr(ordering, "unfinished", lambda _: pulumi.Output.from_input(failed))
+
+    async def update():
+        context = SimpleNamespace(cluster=cluster(2), owner=pulumi.Output.from_input(owner))
+        await passed_on(context, context.cluster.instances[0], 1, []).future()
+
+    with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+        runner.run(update())
+    assert [words[0] for words, _ in calls] == commands
 
 
 @pytest.mark.usefixtures("calls")
