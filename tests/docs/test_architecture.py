@@ -1,5 +1,6 @@
 """The resources, folders and modules on the architecture page are those of the code."""
 
+import ast
 import dataclasses
 import re
 from typing import get_args
@@ -11,10 +12,15 @@ from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.model.resource_names import Step
 from etcd_component.shared.protocol.result import Result
 from tests.docs.pages import ROOT
+from tests.unit.helpers.program import recording
+from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.state.states import after
 
 PAGE = (ROOT / "docs/contributing/architecture.md").read_text()
 SECTION = PAGE.partition("## Resources and their commands")[2].partition("\n## ")[0]
 ROWS = [line.split("|")[1:-1] for line in SECTION.splitlines() if line.startswith("| ")][1:]
+TOUR = PAGE.partition("## One command, from")[2].partition("\n## ")[0]
+STOPS = [line.split("|")[1:3] for line in TOUR.splitlines() if line.startswith("| `")]
 
 
 def quoted(text):
@@ -46,3 +52,28 @@ def test_every_module_that_the_page_names_exists():
     ]
     paths = "".join(f"{file}\n" for file in files)
     assert [name for name in re.findall(r"`([\w/]+\.py)`", PAGE) if f"/{name}\n" not in paths] == []
+
+
+def test_the_command_that_the_page_follows_is_the_one_that_is_registered():
+    (shown,) = re.findall(r"(?s)```shell\n(.*?)\n```", TOUR)
+    grown = recording.recorded(recording.cluster(3), before=after(2))
+    assert grown.command("etcd-3-member").inputs["create"] == shown
+
+
+def test_each_function_on_its_way_is_in_the_named_file():
+    assert len(STOPS) > 10
+    for function, file in STOPS:
+        (name,), (path,) = quoted(function), quoted(file)
+        node = ast.parse((PACKAGE / path).read_text())
+        for part in name.split("."):
+            node = {getattr(each, "name", ""): each for each in node.body}.get(part)
+            assert node, f"{path} has no {name}"
+
+
+@pytest.mark.parametrize("package", ["agent/restore", "plan/adoption", "plan/pki"])
+def test_the_steps_of_an_operation_name_modules_that_exist(package):
+    assert f"{package}/__init__.py" in quoted(TOUR.rpartition("```")[2])
+    names = re.findall(r"`([\w/]+\.py)`", (PACKAGE / package / "__init__.py").read_text())
+    paths = [PACKAGE / name if "/" in name else PACKAGE / package / name for name in names]
+    assert paths
+    assert [path for path in paths if not path.exists()] == []

@@ -1,5 +1,23 @@
-"""Restore a cluster: one member gets the data of a backup, and the others join it.
+"""The restore of a cluster: one member, the seed, gets the data of a backup, and the others join.
 
-`pulumi up` runs the four steps in this order. Until `switch`, nothing has changed but that etcd is
-stopped, and the former data stays on every machine under another name.
+One update runs these steps, in the order of `resources/steps/restore.py`. The review has found the
+backup before (`observe/restore/restore_source.py`).
+
+1. `restore-prepare` (`prepare.py`): the seed restores the backup beside its data. All still serve.
+2. `backup-replaced` (`last_backup.py`): with backups on, the present data is backed up.
+3. `restore-stop` (`steps.py`): the other members stop, with their data in place.
+4. `restore-read`, `restore-receive` (`current.py`): the seed gets their copies of Patroni's keys.
+5. `restore-switch` (`steps.py`): the seed stops, writes the current keys into the restored data
+   (`patroni.py`), sets its former data aside, and serves the restored data.
+6. `restore-reset` (`steps.py`): the others set their data aside.
+7. `join` (`agent/lifecycle/join.py`): they join the seed as new members.
+8. `restore-clean` (`steps.py`): only with `rm_former_data`, the former data is deleted.
+
+The way back:
+
+- From 1 to 4, and from 5 until the seed serves: delete `etcd_restore` and update. `join` then calls
+  `give_up` in `steps.py`, and all members go on with their former data.
+- From then until 7: the restore can only be finished, because two clusters must never serve. A
+  second restore, from `member.before-restore-N`, then brings the former data back.
+- From 8: only a backup has the former data, such as that of step 2.
 """
