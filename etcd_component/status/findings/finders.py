@@ -55,7 +55,10 @@ class FinderStage(Enum):
     POSTGRES = auto()
     """Once, for what concerns all scopes."""
     SCOPE = auto()
-    """For each scope whose keys are current. A new function on PostgreSQL usually belongs here."""
+    """For each scope whose keys are current. A new function on PostgreSQL usually belongs here.
+
+    A problem with the urgency CAUSE explains the scope's outage, which then has no remedy.
+    """
     SCOPE_IN_FAULT = auto()
     """The stage that replaces SCOPE while etcd is split or has no quorum."""
     UNUSED_PREFIX = auto()
