@@ -6,8 +6,8 @@ Troubles such as a full database are seen on the machines: the preview warns, an
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.plan import operations
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, OperationRequest
@@ -22,7 +22,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
-            yield Problem.at(plan.place, ruling.finding(request.denial))
+            yield _conflict(plan, ruling, request.denial)
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
@@ -46,7 +46,14 @@ def _refused(
     for request in asked:
         ruling = table.decide(situation, request.operation, update)
         if ruling.is_refused:
-            yield Problem.at(plan.place, ruling.finding(request.denial))
+            yield _conflict(plan, ruling, request.denial)
+
+
+def _conflict(plan: ClusterPlan, ruling: table.Ruling, denial: str) -> Problem:
+    """Return a refusal of the table. Its rows have names already, so they share one code."""
+    found = ruling.finding(denial)
+    text = Coded("operation-conflict", "{reason}", reason=found.problem, rule=ruling.rule)
+    return Problem(plan.place, text, found.fix)
 
 
 def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
@@ -65,7 +72,8 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
     running = plan.previous.release
     ruling = table.decide(situation, Operation.VERSION_CHANGE, cure)
     if running and running.version != plan.cluster.settings.version and ruling.is_refused:
-        text = Text(
+        text = Coded(
+            "version-change-with-expired-ca",
             "{fault}, so no backup can be taken before {etcd_version} changes",
             fault=expired.fault,
         )
@@ -78,7 +86,7 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
         return
     for operation in _needing_etcd(plan):
         if (ruling := table.decide(situation, operation, cure)).is_refused:
-            yield Problem.at(plan.place, ruling.finding("its CA has expired,"))
+            yield _conflict(plan, ruling, Coded("ca-expired", "its CA has expired,"))
             return
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.words import join_words
@@ -53,6 +54,7 @@ def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the unfinished operations whose edit is undone, if others have to wait for them."""
     previous, settings = plan.previous, plan.cluster.settings
     adopted = previous.adoption.found
+    denial: str
     if adopted and previous.adoption.is_pending:
         # Until a node is claimed, the ID may be corrected.
         is_bound = not settings.adopt or previous.adoption.has_begun
@@ -60,11 +62,15 @@ def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
             denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
             yield OperationRequest(Operation.ADOPTION, denial)
     if number := plan.abandoned_restore:
-        denial = Text("{etcd_restore} must stay, with number: {number},", number=number)
+        denial = Coded(
+            "restore-abandoned", "{etcd_restore} must stay, with number: {number},", number=number
+        )
         yield OperationRequest(Operation.RESTORE, denial)
     if settings.root_password_generation < previous.access.root_generation:
-        denial = Text(
-            "{etcd_root_password_generation} must stay {n}", n=previous.access.root_generation
+        denial = Coded(
+            "root-generation-lowered",
+            "{etcd_root_password_generation} must stay {number}",
+            number=previous.access.root_generation,
         )
         yield OperationRequest(Operation.PASSWORD_ROTATION, denial)
     is_tried = (each.name in previous.instances for each in plan.joining)
@@ -90,7 +96,14 @@ def has_reached_version(plan: ClusterPlan) -> bool:
 
 def _named(operation: Operation, names: list[str], denial: str) -> Iterator[OperationRequest]:
     if names:
-        yield OperationRequest(operation, f"{join_words(names)} {denial}")
+        text = Coded(
+            "operation-denied",
+            "{names} {denial}",
+            names=join_words(names),
+            denial=denial,
+            operation=operation,
+        )
+        yield OperationRequest(operation, text)
 
 
 def _during_adoption(plan: ClusterPlan) -> Iterator[OperationRequest]:

@@ -8,6 +8,7 @@ a CA at once, wherever an update is interrupted.
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
@@ -79,7 +80,11 @@ def _shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Pro
         if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
             yield Problem(
                 plan.place,
-                f"cluster {other.name} has the same CA, so its clients could log in here",
+                Coded(
+                    "login-ca-shared",
+                    "cluster {other} has the same CA, so its clients could log in here",
+                    other=other.name,
+                ),
                 by_hand(Action.OTHER, Text("give each cluster its own {etcd_ca_cert}, or none")),
             )
 
@@ -89,7 +94,7 @@ def only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
     if plan.cluster.settings.cert_logins == PREPARE:
         step = by_hand(Action.OTHER, _next_step(plan))
         remedy = Remedy("After this update, {step} (see {page})", step=step, page=_PAGE)
-        text = "no client can log in by certificate yet"
+        text = Coded("cert-logins-only-prepared", "no client can log in by certificate yet")
         yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
 
 
@@ -97,13 +102,17 @@ def _next_step(plan: ClusterPlan) -> str:
     settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
     new = [each for each in settings.authorities if each not in ordinary]
     if not ordinary:
-        return Text("you can set {etcd_cert_logins:true}")
+        return Coded("next-enable-cert-logins", "you can set {etcd_cert_logins:true}")
     if not new:
-        return Text("add a new CA to {etcd_ca_trusted}")
+        return Coded("next-add-ca", "add a new CA to {etcd_ca_trusted}")
     files = f"give {whom} their files, and " if (whom := recipients(plan)) else ""
     if settings.signer in ordinary:
-        return Text("{files}set {etcd_ca_signing:{ca}}", files=files, ca=new[0])
-    return Text("{files}remove {ca} from {etcd_ca_trusted}", files=files, ca=ordinary[0])
+        return Coded(
+            "next-change-signer", "{files}set {etcd_ca_signing:{ca}}", files=files, ca=new[0]
+        )
+    return Coded(
+        "next-remove-ca", "{files}remove {ca} from {etcd_ca_trusted}", files=files, ca=ordinary[0]
+    )
 
 
 def _installed(plan: ClusterPlan) -> set[str]:
@@ -114,7 +123,8 @@ def _installed(plan: ClusterPlan) -> set[str]:
 
 
 def _not_yet(plan: ClusterPlan) -> Problem:
-    problem = Text(
+    problem = Coded(
+        "cert-logins-before-ca-rotation",
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
         " {risk}, and any Patroni would be cut off",
         risk=_RISK,
@@ -137,7 +147,8 @@ def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
     if authority == EXTERNAL:
         return Problem(
             plan.place,
-            Text(
+            Coded(
+                "external-ca-not-for-logins",
                 "{etcd_cert_logins} cannot be true with the CA of {etcd_ca_cert}: {risk}, and one"
                 " that is named root would be root",
                 risk=_RISK,
@@ -155,7 +166,12 @@ def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
     unused = max(each for each in plan.cluster.settings.authorities if isinstance(each, int)) + 1
     return Problem(
         plan.place,
-        Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
+        Coded(
+            "generated-ca-not-for-logins",
+            "CA {ca} was made without {etcd_cert_logins}, so {risk}",
+            ca=authority,
+            risk=_RISK,
+        ),
         Remedy(
             "put {unused} in its place in {ca_trusted}, which generates another",
             ca_trusted=Edit("etcd_ca_trusted", EditKind.SET),

@@ -4,6 +4,7 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.expiry import described_end, expires_soon
@@ -86,7 +87,12 @@ def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
             subject = f"the client{'s' if names[1:] else ''} {some_of(names)}"
             yield Problem(
                 plan.place,
-                f"{subject} may still have {text}",
+                Coded(
+                    "former-client-files",
+                    "{clients} may still have {files}",
+                    clients=subject,
+                    files=text,
+                ),
                 _remedy(ClientCommands.of(stack, plan), plan, names),
                 is_warning=True,
                 is_minor=is_minor,
@@ -104,13 +110,23 @@ def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]
     if after.is_stranded:
         is_now = any({*each} & {*after.endpoints} for each in _endpoints_before(plan.previous))
         fate = "this update removes the last of them" if is_now else "none of them is left"
-        words = (
-            f"files with the endpoints {some_of(after.endpoints)}, and {fate}. A program cannot"
-            " start with those files, even if it goes on running"
+        words = Coded(
+            "former-endpoints-gone",
+            "files with the endpoints {endpoints}, and {fate}. A program cannot start with those"
+            " files, even if it goes on running",
+            endpoints=some_of(after.endpoints),
+            fate=fate,
         )
         yield words, not is_now
     if after.end and expires_soon(after.end, plan.now):
-        yield f"a former certificate that {described_end(after.end, plan.now)}", False
+        yield (
+            Coded(
+                "former-certificate-expiring",
+                "a former certificate that {ends}",
+                ends=described_end(after.end, plan.now),
+            ),
+            False,
+        )
 
 
 def _remedy(commands: ClientCommands, plan: ClusterPlan, names: list[str]) -> Remedy:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
@@ -53,8 +54,13 @@ def unknown_former(cluster: Cluster) -> Problem:
     number = cluster.settings.root_password_generation
     return Problem(
         f"cluster {cluster.name}",
-        f"root never had a password of generation {number - 1}, so no login could set that of"
-        f" generation {number}",
+        Coded(
+            "root-generation-skipped",
+            "root never had a password of generation {former}, so no login could set that of"
+            " generation {number}",
+            former=number - 1,
+            number=number,
+        ),
         by_hand(
             Action.OTHER,
             Text(
@@ -76,7 +82,8 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
         fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
     return Problem(
         f"cluster {cluster.name}",
-        Text(
+        Coded(
+            "root-password-unchanged",
             "{etcd_root_password_generation} {number} has the same password as {former}, so root's"
             " password stays as it is",
             number=number,
@@ -93,7 +100,10 @@ def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
     if settings.root_password not in (None, current):
         return Problem(
             f"cluster {cluster.name}",
-            Text("{etcd_root_password} changed without a new generation"),
+            Coded(
+                "root-password-without-generation",
+                "{etcd_root_password} changed without a new generation",
+            ),
             by_hand(
                 Action.OTHER,
                 Text(

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
@@ -24,9 +25,10 @@ def _auth(plan: ClusterPlan) -> Iterator[Problem]:
     if not (plan.cluster.settings.requires_login or plan.previous.adoption.is_auth_off):
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "auth-turned-off",
                 "{etcd_auth} is false, but authentication can only stay off after an adoption,"
-                " until it is turned on"
+                " until it is turned on",
             ),
             Remedy(
                 "delete {auth}, and declare the users of your clients in {clients} or {etcd_users}",
@@ -44,17 +46,20 @@ def _certificates(plan: ClusterPlan) -> Iterator[Problem]:
     if record is None or plan.previous.has_issued_certificates:
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "ca-key-missing",
                 "{etcd_ca_key} is required while the CA of {etcd_ca_cert} signs, because the"
-                " members have no certificates from before an adoption"
+                " members have no certificates from before an adoption",
             ),
             by_hand(Action.OTHER, Text("set it as a secret, or restore {etcd_ca_signing}")),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
         yield Problem(
             plan.place,
-            Text(
-                "no certificate can be issued for {new} without {etcd_ca_key}", new=join_words(new)
+            Coded(
+                "join-without-ca-key",
+                "no certificate can be issued for {new} without {etcd_ca_key}",
+                new=join_words(new),
             ),
             by_hand(Action.OTHER, Text("set it as a secret, or {rotate}", rotate=_rotate(cluster))),
         )
@@ -63,7 +68,10 @@ def _certificates(plan: ClusterPlan) -> Iterator[Problem]:
 def authentication_is_off(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn in every preview and update until authentication is on."""
     if not plan.cluster.settings.requires_login:
-        text = "authentication is off, so any client with a certificate has full access"
+        text = Coded(
+            "auth-still-off",
+            "authentication is off, so any client with a certificate has full access",
+        )
         remedy = Remedy(
             "Declare the clients in {clients}, {logins}, then set {auth}",
             clients=Edit("etcd_clients", EditKind.SET),
@@ -82,9 +90,13 @@ def expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
     if due := {name: end for name, end in ends.items() if end <= limit}:
         end = min(due.values())
         expires = "expired" if end < plan.now else "expires"
-        text = (
-            f"the kept certificates of {join_words(due)} are not renewed, and the first {expires}"
-            f" on {datetime.fromtimestamp(end, UTC):%Y-%m-%d}"
+        text = Coded(
+            "kept-certificates-expiring",
+            "the kept certificates of {names} are not renewed, and the first {expires} on"
+            " {end:%Y-%m-%d}",
+            names=join_words(due),
+            expires=expires,
+            end=datetime.fromtimestamp(end, UTC),
         )
         remedy = Remedy(
             "set {key}, or {rotate}",

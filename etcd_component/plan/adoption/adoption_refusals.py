@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import releases
@@ -32,8 +33,10 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
     if plan.previous.members or plan.unfinished_destroy:
         yield Problem(
             plan.place,
-            Text(
-                "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
+            Coded(
+                "adoption-of-own-cluster",
+                "{etcd_adopt} is set, but this stack has created the cluster and manages it"
+                " already",
             ),
             Remedy(
                 "delete {edit}; to adopt another cluster, use another stack",
@@ -45,7 +48,8 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
     ]:
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "adoption-after-installation",
                 "{etcd_adopt} is set, but an earlier update has installed {claimed} for a new"
                 " cluster",
                 claimed=join_words(claimed),
@@ -62,7 +66,8 @@ def _lost(plan: ClusterPlan) -> Iterator[Problem]:
     if lost and (ruling := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "adoption-with-lost-members",
                 "only running members can be adopted, but {etcd_lost} is set for {names}",
                 names=join_words(lost),
             ),
@@ -82,7 +87,8 @@ def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
     if settings.adopt not in (None, recorded.cluster_id):
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "adoption-of-second-cluster",
                 "{etcd_adopt} is {adopt}, but this stack has adopted {cluster_id}",
                 adopt=settings.adopt,
                 cluster_id=recorded.cluster_id,
@@ -96,7 +102,11 @@ def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
         yield Problem(
             plan.place,
-            f"the checksum of etcd {settings.version} is unknown, so it cannot be installed for"
-            f" {join_words(new)}",
+            Coded(
+                "archive-checksum-unknown",
+                "the checksum of etcd {version} is unknown, so it cannot be installed for {names}",
+                version=settings.version,
+                names=join_words(new),
+            ),
             releases.how_to_add(settings.version),
         )

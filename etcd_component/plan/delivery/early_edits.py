@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from etcd_component.advice import clients as table
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
@@ -50,7 +51,11 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
         seen = Evidence(stack, plan)
         for ending in seen.endings:
             if found := seen.blocking(ending):
-                text = f"it is too early for this edit, by which {ending.event}"
+                text = Coded(
+                    "client-servers-not-ready",
+                    "it is too early for this edit, by which {event}",
+                    event=ending.event,
+                )
                 lines = join(_NEXT_LINE, [*map(str, found), *_ways(plan, seen, ending, found)])
                 yield Problem(
                     plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
@@ -68,7 +73,11 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                     f" demotes its primary there unless it is paused. {RESUME}."
                 )
                 lines = by_hand(Action.DECIDE, join(_NEXT_LINE, [*map(str, found), steps]))
-                text = f"{ending.event}, although these are not ready"
+                text = Coded(
+                    "client-servers-left-behind",
+                    "{event}, although these are not ready",
+                    event=ending.event,
+                )
                 yield Problem(plan.place, text, lines, is_warning=True, separator=":\n  ")
 
 

@@ -11,6 +11,7 @@ from enum import Enum, auto
 from typing import Final
 from urllib.parse import urlsplit
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
@@ -161,9 +162,20 @@ def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
         if not (plan.previous.has_lost_credentials and ruling.is_refused):
             continue
         if found := remains(plan.previous):
-            text = f"{ruling.reason}, and {found.loss}"
+            text = Coded(
+                "destroy-erased-members",
+                "{reason}, and {loss}",
+                reason=ruling.reason,
+                loss=found.loss,
+            )
             remedy = data_recovery(found, shares_stack=len(stack.previous.clusters) > 1)
         else:
             names = join_words([each.name for each in plan.previous.installed])
-            text, remedy = f"{ruling.reason}, but not uninstalled {names}", ruling.remedy
+            text = Coded(
+                "destroy-deleted-credentials",
+                "{reason}, but not uninstalled {names}",
+                reason=ruling.reason,
+                names=names,
+            )
+            remedy = ruling.remedy
         yield Problem(plan.place, text, ruling.named(remedy))

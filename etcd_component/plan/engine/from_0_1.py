@@ -5,6 +5,7 @@ Pulumi deletes with the scripts in the state, and a converted one has none yet.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.model import Monitor, resource_names
 from etcd_component.model.words import join_words
 from etcd_component.plan.engine import review_scope
@@ -36,7 +37,11 @@ def early_removal(plan: StackPlan) -> Iterator[Problem]:
         _, first = refused[0]
         yield Problem(
             "the first update after the migration from release 0.1",
-            f"it cannot remove {join_words([what for what, _ in refused])}",
+            Coded(
+                "removal-during-migration",
+                "it cannot remove {names}",
+                names=join_words([what for what, _ in refused]),
+            ),
             first.named(first.remedy),
         )
 

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Self
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
@@ -78,12 +79,16 @@ def _location(resource: ResourceRecord) -> str:
     return f"`taint` of {resource.name}" if resource.tainted else f"--replace {resource.name}"
 
 
-def _objection(resource: ResourceRecord) -> tuple[str, Remedy] | None:
+def _objection(resource: ResourceRecord) -> tuple[Coded, Remedy] | None:
     """Return the problem and its fix, or None if the resource may be replaced."""
     is_of_instance = resource_types.is_within(resource.urn, resource_types.INSTANCE)
     if is_of_instance and (instance := resource.claim_of):
         return (
-            f"this would uninstall {instance} with its data, while it is a member of the cluster",
+            Coded(
+                "replacement-uninstalls-member",
+                "this would uninstall {name} with its data, while it is a member of the cluster",
+                name=instance,
+            ),
             (
                 Remedy(
                     "raise {repair} on its {host} to reinstall its files, or {etcd_rejoin} to have"
@@ -94,20 +99,30 @@ def _objection(resource: ResourceRecord) -> tuple[str, Remedy] | None:
         )
     if resource.claim_of:
         return (
-            "this would uninstall the monitor and not install it again",
+            Coded(
+                "replacement-uninstalls-monitor",
+                "this would uninstall the monitor and not install it again",
+            ),
             by_hand(
                 Action.OTHER, Text("delete {etcd_monitor}, run `pulumi up`, then add it again")
             ),
         )
     if resource.holds_serials:
-        problem = "the stack would forget certificates of this client, and could not revoke them"
+        problem = Coded(
+            "replacement-forgets-certificates",
+            "the stack would forget certificates of this client, and could not revoke them",
+        )
         return problem, _omit(resource) + "; for a new certificate, raise its cert_generation"
     if resource.only_holds_a_value:
-        problem = "this value is permanent: the nodes identify the stack or the cluster by it"
+        problem = Coded(
+            "replacement-of-permanent-value",
+            "this value is permanent: the nodes identify the stack or the cluster by it",
+        )
         return problem, _omit(resource)
     if resource.is_ca:
-        problem = (
-            "with a new CA at once, members and clients would reject each other's certificates"
+        problem = Coded(
+            "replacement-of-ca",
+            "with a new CA at once, members and clients would reject each other's certificates",
         )
         fix = "rotate the CA in steps: `etcd-cluster help certificates`"
         return problem, _omit(resource) + f"; {fix}"
@@ -130,6 +145,10 @@ def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
         if len(members) > 1:
             yield Problem(
                 f"--replace of {', '.join(sorted(members))}",
-                f"these members of cluster {cluster} would leave it at the same time",
+                Coded(
+                    "replacement-of-several-members",
+                    "these members of cluster {cluster} would leave it at the same time",
+                    cluster=cluster,
+                ),
                 by_hand(Action.OTHER, "replace one member per update"),
             )

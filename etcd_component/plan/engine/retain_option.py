@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
@@ -36,5 +37,12 @@ def still_in_effect(stack: StackPlan) -> Iterator[Problem]:
         ]
         if names:
             are, stay, them = ("are", "STAY", "them") if names[1:] else ("is", "STAYS", "it")
-            text = f"{join_words(names)} {are} {STATE_ONLY}, and {stay} IN EFFECT"
+            text = Coded(
+                "retained-still-in-effect",
+                "{names} {are} {removed}, and {stay} IN EFFECT",
+                names=join_words(names),
+                are=are,
+                removed=STATE_ONLY,
+                stay=stay,
+            )
             yield Problem(plan.place, text, real_removal(them), is_warning=True, separator=". ")

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.plan.problem import Problem
@@ -31,4 +32,5 @@ def concerned(plan: StackPlan) -> StackRecord:
 def clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
     """Refuse a name, port or directory that a cluster of another call already has."""
     for error in cross_checks.between_loads(plan.configuration.clusters, plan.run.declared):
-        yield Problem(error.location, error.problem, by_hand(Action.OTHER, error.fix))
+        text = Coded("clash-with-other-call", "{reason}", reason=error.problem)
+        yield Problem(error.location, text, by_hand(Action.OTHER, error.fix))

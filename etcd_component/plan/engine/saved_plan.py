@@ -6,6 +6,7 @@ when it has already changed others.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Login, Monitor, resource_names, resource_types
@@ -32,7 +33,11 @@ def changed_values(stack: StackPlan) -> Iterator[Problem]:
     for subject, value in found:
         yield Problem(
             subject,
-            Text("its {value} has changed since the plan was saved", value=value),
+            Coded(
+                "saved-plan-outdated",
+                "its {value} has changed since the plan was saved",
+                value=value,
+            ),
             by_hand(
                 Action.OTHER,
                 "save a new plan, which will have the new value, or update without one",

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model.resource_names import MONITOR
@@ -56,8 +57,13 @@ def _of_port(port: SilentPort) -> Problem:
     fix = "Restart its sshd (the machine only if that fails), or correct its address or port "
     return Problem(
         "",
-        f"{subject} accepts connections but shows no SSH banner within {port.seconds:.0f} seconds:"
-        " the machine or only its sshd hangs, or another program has that port",
+        Coded(
+            "ssh-banner-missing",
+            "{subject} accepts connections but shows no SSH banner within {seconds:.0f} seconds:"
+            " the machine or only its sshd hangs, or another program has that port",
+            subject=subject,
+            seconds=port.seconds,
+        ),
         by_hand(Action.DECIDE, fix + where),
         separator=". ",
     )
@@ -66,16 +72,26 @@ def _of_port(port: SilentPort) -> Problem:
 def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
     """Yield each reason why one machine would take no upload."""
     if trial.home_fault:
-        text = f"no file can be uploaded, because {trial.home_fault}"
+        text = Coded(
+            "upload-home-unusable",
+            "no file can be uploaded, because {reason}",
+            reason=trial.home_fault,
+        )
         advice: str = join("; or ", filter(None, (trial.home_cure, _OTHER_LOGIN)))
         yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.greeting is not None:
-        text = (
-            f"the login prints {trial.greeting!r} before SFTP starts, so no file can be uploaded."
-            f" That comes from {trial.greeting_source}"
+        text = Coded(
+            "upload-login-prints-text",
+            "the login prints {greeting!r} before SFTP starts, so no file can be uploaded. That"
+            " comes from {source}",
+            greeting=trial.greeting,
+            source=trial.greeting_source,
         )
         advice = "delete the command that prints it, or send its output to standard error"
         yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.sftp_fault:
         remedy = by_hand(Action.OTHER, "Reload sshd only if `sshd -t` passes")
-        yield Problem(place, f"uploads need SFTP, but {trial.sftp_fault}", remedy, separator=". ")
+        text = Coded(
+            "upload-without-sftp", "uploads need SFTP, but {reason}", reason=trial.sftp_fault
+        )
+        yield Problem(place, text, remedy, separator=". ")

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
@@ -27,7 +28,8 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
             yield from filter(None, [_failed_move(record, instance, answer)])
         elif answer.mismatch and not machine.is_new:
             if instance and answer.mismatch is login and not answer.answered_by:
-                gone[machine.name] = Text(
+                gone[machine.name] = Coded(
+                    "machine-has-other-host-key",
                     "{problem} (if only its key is new, {cure})",
                     problem=answer.problem,
                     cure=aside(answer.remedy),
@@ -49,13 +51,23 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
 
 
 def _not_ready(machine: HostingMachine, answer: Answer) -> Problem:
-    text = Text("{name} is not ready yet ({why})", name=machine.name, why=masked(answer.problem))
+    text = Coded(
+        "machine-not-ready",
+        "{name} is not ready yet ({why})",
+        name=machine.name,
+        why=masked(answer.problem),
+    )
     return Problem("", text, answer.remedy, is_warning=True, separator="; if that lasts, ")
 
 
 def _unchecked(instance: Instance, answer: Answer) -> Problem:
     """Warn of a silent machine, because some clouds give a new machine the ID of the old one."""
-    text = Text("{name} cannot be checked ({why})", name=instance.name, why=masked(answer.problem))
+    text = Coded(
+        "machine-not-checked",
+        "{name} cannot be checked ({why})",
+        name=instance.name,
+        why=masked(answer.problem),
+    )
     advice = Text(
         "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
         number=instance.rejoin + 1,
@@ -69,18 +81,23 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Pr
         if old and new and new.host_key and not old.host_key:
             key = f"{new.host_key.split()[0]} {key_format.fingerprint(new.host_key)}"
             place = f"first use of {new.host} port {new.port}"
-            yield Problem(
-                place, f"its host key is {key}; {outcome}", is_warning=True, afterwards=""
+            text = Coded(
+                "host-key-first-use", "its host key is {key}; {outcome}", key=key, outcome=outcome
             )
+            yield Problem(place, text, is_warning=True, afterwards="")
 
 
 def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
     """Return what the machine has lost, unless this update brings it back."""
     member, has_data = plan.members[instance.name], plan.previous.of(instance.name).is_present
     if NO_DATA in answer.output and has_data and not member.rejoins:
-        return f"its machine has no data in {instance.data_dir} (is its disk mounted?)"
+        return Coded(
+            "machine-without-data",
+            "its machine has no data in {data_dir} (is its disk mounted?)",
+            data_dir=instance.data_dir,
+        )
     if NO_CLAIM in answer.output and not member.repairs:
-        return "it is no longer installed on its machine"
+        return Coded("machine-without-installation", "it is no longer installed on its machine")
     return ""
 
 
@@ -101,7 +118,12 @@ def _no_login(machine: HostingMachine, answer: Answer) -> Problem:
     waited = f" within {seconds} s" if seconds and machine.delay(answer) else ""
     return Problem(
         machine.name,
-        Text("no SSH login{waited}: {problem}", waited=waited, problem=answer.problem),
+        Coded(
+            "machine-without-login",
+            "no SSH login{waited}: {problem}",
+            waited=waited,
+            problem=answer.problem,
+        ),
         fix,
     )
 
@@ -111,8 +133,12 @@ def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) ->
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
     owner = previous.owner
     other = record.get("name", "")
+    reason: str
     if answer.answered_by == instance.name and instance.node.login.known_in:
-        reason = "its machine answers there, but known_hosts has another key for that address"
+        reason = Coded(
+            "move-with-outdated-known-hosts",
+            "its machine answers there, but known_hosts has another key for that address",
+        )
         fix = Remedy("run {forget}", forget=Command(failures.forget(instance.node.login)))
     elif answer.answered_by not in {"", instance.name}:
         reason, fix = answer.problem, by_hand(Action.LOOK, Text("check address and {etcd_seq}"))
@@ -126,20 +152,26 @@ def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) ->
             ),
         )
     elif answer.problem:
-        reason = Text("no SSH login ({problem})", problem=answer.problem)
+        reason = Coded("move-without-login", "no SSH login ({problem})", problem=answer.problem)
         fix = by_hand(Action.LOOK, Text("check the address, and {ansible_host} if it is set"))
         if answer.remedy:
             fix += "; if that is right, " + answer.remedy
     elif names_instance(record, instance.cluster, instance.name, owner):
         return None
     elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:
-        reason = f"this machine is {other}, and the number of a member cannot change"
+        reason = Coded(
+            "move-to-other-member",
+            "this machine is {other}, and the number of a member cannot change",
+            other=other,
+        )
         fix = Remedy(
             "give this address {seq}",
             seq=Edit("etcd_seq", previous.instances[other].seq, instance.name),
         )
     else:
-        reason = f"its data is not in {instance.data_dir} there"
+        reason = Coded(
+            "move-without-data", "its data is not in {data_dir} there", data_dir=instance.data_dir
+        )
         fix = by_hand(Action.LOOK, "check the address, and mount its data disk")
     return _move_refusal(previous, instance, reason, fix)
 
@@ -161,7 +193,8 @@ def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix:
     )
     return Problem(
         location,
-        Text(
+        Coded(
+            "move-not-verified",
             "according to the state, {name} is a member on {former} and cannot be moved to"
             " {location}: {reason}",
             name=name,

@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterator, Mapping
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
@@ -29,7 +30,12 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
             " machines with a new {etcd_seq} each and remove the old ones. If the data disks are"
             " kept, run `pulumi up --skip-preview`"
         )
-        text = f"Pulumi would replace the machine of {join_words(names)}, and {cost}"
+        text = Coded(
+            "machine-replacement-loses-quorum",
+            "Pulumi would replace the machine of {names}, and {cost}",
+            names=join_words(names),
+            cost=cost,
+        )
         yield Problem(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
         return
     for each in coming:
@@ -41,8 +47,12 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
             )
             yield Problem(
                 "",
-                f"Pulumi replaces the machine of {each.name}, and the update stops if its member"
-                " is gone then",
+                Coded(
+                    "machine-replacement-ahead",
+                    "Pulumi replaces the machine of {name}, and the update stops if its member is"
+                    " gone then",
+                    name=each.name,
+                ),
                 by_hand(Action.DECIDE, advice),
                 is_warning=True,
                 afterwards="",
@@ -64,7 +74,12 @@ def refusals(
         source = left[0].name if left else "latest"
         yield Problem(
             plan.place,
-            f"without {join_words(names)}, {cost}",
+            Coded(
+                "replaced-machines-lose-quorum",
+                "without {names}, {cost}",
+                names=join_words(names),
+                cost=cost,
+            ),
             by_hand(
                 Action.DECIDE,
                 Text(
@@ -82,7 +97,8 @@ def refusals(
                 rejoin=_rejoin(each),
                 new_address=NEW_ADDRESS,
             )
-            yield Problem(each.name, gone[each.name], by_hand(Action.DECIDE, fix))
+            text = Coded("member-gone-from-machine", "{evidence}", evidence=gone[each.name])
+            yield Problem(each.name, text, by_hand(Action.DECIDE, fix))
 
 
 def new_member(instance: Instance, former_address: str) -> str:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
@@ -14,9 +15,10 @@ def in_the_way(stack: StackPlan) -> Iterator[Problem]:
         occupied = [each.node.address for each in present if each.name in stack.observed.other_etcd]
         if not occupied:
             continue
-        text = (
-            f"etcd already runs on {', '.join(occupied)}, with ports or data that a new cluster"
-            " cannot share"
+        text = Coded(
+            "other-etcd-running",
+            "etcd already runs on {addresses}, with ports or data that a new cluster cannot share",
+            addresses=", ".join(occupied),
         )
         hosts = " ".join(each.node.login.host for each in present)
         remedy = Remedy(

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.model.errors import masked
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
@@ -20,11 +21,16 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
     essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
     for name, failed in plan.observed.refused_logins.items():
+        reason = masked(failed.problem)
         if may_refuse and failed.kind in _CERTAIN and name in essential:
-            text = "its steps would fail, because " + masked(failed.problem)
+            text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
             yield Problem(name, text, failed.remedy, separator=". Fix: ")
         else:
-            text = "its steps will fail unless this is fixed: " + masked(failed.problem)
+            text = Coded(
+                "ssh-login-may-fail",
+                "its steps will fail unless this is fixed: {reason}",
+                reason=reason,
+            )
             yield Problem(name, text, failed.remedy, is_warning=True)
 
 

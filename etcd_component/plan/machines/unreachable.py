@@ -9,8 +9,8 @@ completes it.
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
@@ -69,7 +69,8 @@ def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
     for name, members in stack.observed.beside_absent.items():
         plan = stack.cluster(name)
         if (ruling := restart_ruling(plan.cluster, members)).is_refused:
-            text = Text(
+            text = Coded(
+                "quota-restart-without-spare-voter",
                 "no member can restart with a higher {etcd_quota} while {reason} ({down})",
                 reason=ruling.reason,
                 down=defrag.absent(_voters(plan.cluster, members)),
@@ -93,7 +94,8 @@ def skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of the instances that the update leaves out."""
     if not (names := [each.name for each in plan.cluster.instances if each.is_absent]):
         return
-    text = Text(
+    text = Coded(
+        "absent-members-skipped",
         "this update leaves out {names}, because a higher {etcd_quota} or the removal of a client"
         " must not wait for a machine without a working login or disk; `etcd-cluster status`"
         " shows the cause",

@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
-from etcd_component.advice.text import Text, either, join
+from etcd_component.advice.text import either, join
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
@@ -21,8 +22,13 @@ def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
         if sound and all(name in stack.observed.damaged_data for name in voters):
             yield Problem(
                 "",
-                f"{join_words(sound)} cannot leave: {join_words(voters)} could not start again, so"
-                " no voter would have complete data on its disk. Nothing was removed",
+                Coded(
+                    "removal-of-last-sound-data",
+                    "{leaving} cannot leave: {damaged} could not start again, so no voter would"
+                    " have complete data on its disk. Nothing was removed",
+                    leaving=join_words(sound),
+                    damaged=join_words(voters),
+                ),
                 by_hand(
                     Action.UNDO_EDIT, "undo the removal, and follow `etcd-cluster status` first"
                 ),
@@ -53,14 +59,26 @@ def _only_warns(plan: StackPlan) -> bool:
 
 def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
     lines = [
-        f"  {join_words(each.needed_by)} on {each.login.user}@{each.login.host}, port"
-        f" {each.login.port}: " + each.reason
+        Coded(
+            "recorded-login-fails",
+            "  {names} on {user}@{address}, port {port}: {reason}",
+            names=join_words(each.needed_by),
+            user=each.login.user,
+            address=each.login.host,
+            port=each.login.port,
+            reason=each.reason,
+        )
         for each in outdated
     ]
     if all(kind_of(each.reason) for each in outdated):  # Each of these reasons has its own remedy.
-        heading = "These deletions would fail, so nothing is deleted:"
-        return Problem("", join("\n", [heading, *lines]))
-    text = Text(
+        text = Coded(
+            "deletions-would-fail",
+            "These deletions would fail, so nothing is deleted:\n{failed}",
+            failed=join("\n", lines),
+        )
+        return Problem("", text)
+    text = Coded(
+        "deletions-need-relogin",
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
         " deleted:\n{failed}\nThe state needs today's login",
         failed=join("\n", lines),

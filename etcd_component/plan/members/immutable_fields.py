@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterator, Sequence
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Instance
@@ -43,8 +44,14 @@ def refusal(
     if address != location and not has_moved:
         return Problem(
             location,
-            f"according to its record, {name} is a member on {address} and cannot be moved to"
-            f" {location} while the state is unknown, or has it as lost",
+            Coded(
+                "move-without-state",
+                "according to its record, {name} is a member on {former} and cannot be moved to"
+                " {address} while the state is unknown, or has it as lost",
+                name=name,
+                former=address,
+                address=location,
+            ),
             by_hand(
                 Action.UNDO_EDIT, Text("restore its address, or give this machine a new {etcd_seq}")
             ),
@@ -52,7 +59,8 @@ def refusal(
     if data_dir != instance.data_dir:
         return Problem(
             location,
-            Text(
+            Coded(
+                "data-dir-changed",
                 "according to the state, {name} has its data in {data_dir}, and {etcd_data} cannot"
                 " move it to {instance_data_dir}",
                 name=name,
@@ -72,8 +80,12 @@ def refusal(
     if role == "voter" and instance.learner:
         return Problem(
             location,
-            f"according to the state, {name} is a voter, and etcd cannot demote a voter to a"
-            " learner",
+            Coded(
+                "voter-made-learner",
+                "according to the state, {name} is a voter, and etcd cannot demote a voter to a"
+                " learner",
+                name=name,
+            ),
             by_hand(
                 Action.UNDO_EDIT,
                 Text(

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
@@ -25,8 +26,14 @@ def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
     if joining and len(learners) >= allowed:
         yield Problem(
             plan.place,
-            f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
-            f" member joins as a learner, and etcd allows {allowed} at a time",
+            Coded(
+                "too-many-learners",
+                "{joining} cannot join beside the learner {learners}: each member joins as a"
+                " learner, and etcd allows {allowed} at a time",
+                joining=join_words(joining),
+                learners=join_words(learners),
+                allowed=allowed,
+            ),
             by_hand(
                 Action.OTHER,
                 f"promote or remove {join_words(learners)} in an update of its own first",

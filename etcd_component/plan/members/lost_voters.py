@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
@@ -24,8 +25,15 @@ def no_quorum_to_remove(plan: ClusterPlan) -> Iterator[Problem]:
     if lost and not quorum.may_remove(len(voters), remaining):
         yield Problem(
             plan.place,
-            f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
-            f" (quorum {quorum.quorum(len(voters))})",
+            Coded(
+                "removal-loses-quorum",
+                "cannot remove {names}: {remaining} of {voters} voters would remain (quorum"
+                " {quorum})",
+                names=join_words(lost),
+                remaining=remaining,
+                voters=len(voters),
+                quorum=quorum.quorum(len(voters)),
+            ),
             by_hand(
                 Action.DECIDE,
                 Text(

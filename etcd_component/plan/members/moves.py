@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -52,8 +53,11 @@ def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
     if names and plan.cluster.settings.keeps_certificates:
         yield Problem(
             plan.place,
-            f"{join_words(names)} cannot get a new address with the certificate from before the"
-            " adoption",
+            Coded(
+                "move-without-ca-key",
+                "{names} cannot get a new address with the certificate from before the adoption",
+                names=join_words(names),
+            ),
             Remedy(
                 "set {ca_key} in the same edit, so that one can be issued for the new address",
                 ca_key=Edit("etcd_ca_key", EditKind.SET),

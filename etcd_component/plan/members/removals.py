@@ -6,6 +6,7 @@ A renamed cluster is for Pulumi one that is destroyed and another that is new.
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
@@ -84,9 +85,14 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
                 )
             yield Problem(
                 holder.address,
-                f"{held}, a member of cluster {cluster.name}, and not"
-                f" {instance.name}; the number of a member cannot change, since that would remove"
-                " it together with its data",
+                Coded(
+                    "member-renumbered",
+                    "{held}, a member of cluster {cluster}, and not {name}; the number of a member"
+                    " cannot change, since that would remove it together with its data",
+                    held=held,
+                    cluster=cluster.name,
+                    name=instance.name,
+                ),
                 by_hand(
                     Action.UNDO_EDIT,
                     Text(
@@ -131,7 +137,8 @@ def _renamed(
                 continue
             yield Problem(
                 f"cluster {name}",
-                Text(
+                Coded(
+                    "cluster-renamed",
                     "missing from the {inventory}, which has a new cluster {name} on its machines"
                     " {shared}; this would destroy {former} with its data, and create an empty"
                     " {name}",
@@ -173,9 +180,16 @@ def _moved(
                 continue  # Refused as a renamed cluster.
             yield Problem(
                 holder.address,
-                f"according to the state, this machine is {holder.name}, a member of cluster"
-                f" {holder.cluster}, and cannot become {instance.name} of cluster {cluster.name} in"
-                " one update",
+                Coded(
+                    "machine-changes-cluster",
+                    "according to the state, this machine is {former}, a member of cluster"
+                    " {former_cluster}, and cannot become {name} of cluster {cluster} in one"
+                    " update",
+                    former=holder.name,
+                    former_cluster=holder.cluster,
+                    name=instance.name,
+                    cluster=cluster.name,
+                ),
                 by_hand(
                     Action.UNDO_EDIT,
                     f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi"
@@ -199,7 +213,11 @@ def _protected(
             # No update can lift it: their machines refuse the steps of these instances.
             yield Problem(
                 f"cluster {name}",
-                f"the state is older than the replacement of {names}, and protects it",
+                Coded(
+                    "safeguard-in-outdated-state",
+                    "the state is older than the replacement of {names}, and protects it",
+                    names=names,
+                ),
                 by_hand(
                     Action.DECIDE,
                     "import the newest state; or run `pulumi state unprotect --all` and then"
@@ -213,7 +231,8 @@ def _protected(
         lift = "remove protect=True from the component, " if option else ""
         yield Problem(
             f"cluster {name}",
-            Text(
+            Coded(
+                "removal-with-safeguard",
                 "{subject} {verb} missing from the {inventory}, but protected by {etcd_safeguard}",
                 subject=subject,
                 verb=verb,

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients as table
 from etcd_component.advice import database_servers
+from etcd_component.advice.codes import Coded
 from etcd_component.model import Authority
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.patroni.risk import (
@@ -26,7 +27,7 @@ def risks(
     if table.NEW_SIGNER in needs and not is_delivered:
         check = must_show(database_servers.show_trusted(), _ca_name(plan, settings.signer))
         yield Possible(
-            "it does not trust the CA that signs from now on",
+            Coded("signer-may-be-untrusted", "it does not trust the CA that signs from now on"),
             f"{check}. {COPY_FIRST}",
             renews_files=True,
             afterwards="" if plan.trust_change.tries_new_files else None,
@@ -34,20 +35,28 @@ def risks(
     if table.REMOVED_CA in needs and not is_delivered:
         staying = " or ".join(_ca_name(plan, each) for each in settings.authorities)
         yield Possible(
-            "it still has a certificate of the CA that is removed",
+            Coded(
+                "removed-ca-may-be-in-use", "it still has a certificate of the CA that is removed"
+            ),
             f"{must_show(database_servers.show_certificate('issuer'), staying)}. {COPY_FIRST}",
             renews_files=True,
             afterwards="",
         )
     if table.NARROWER_TLS in needs:
         yield Possible(
-            "it supports none of the TLS versions and cipher suites that stay",
+            Coded(
+                "tls-may-be-too-narrow",
+                "it supports none of the TLS versions and cipher suites that stay",
+            ),
             f"On each database server, `openssl ciphers -s -stdname` must show {_ciphers(plan)}",
             afterwards="",
         )
     if table.REMOVED_NAMES in needs or _closes_listeners(plan):
         yield Possible(
-            "it connects by a name or address that the members no longer serve",
+            Coded(
+                "removed-name-may-be-in-use",
+                "it connects by a name or address that the members no longer serve",
+            ),
             _check_hosts(plan, is_delivered=is_delivered),
             needs_writes=True,
         )
@@ -72,14 +81,17 @@ def _of_endpoints(
         install = "see that it has delivered the files to each database server"
     if replaces_installed and reverts:
         yield Possible(
-            "it has only the endpoints of the half-done update",
+            Coded(
+                "reverted-endpoints-may-be-in-use",
+                "it has only the endpoints of the half-done update",
+            ),
             _check_hosts(plan, is_delivered=is_delivered),
         )
     elif replaces_installed or replaces_published:
         wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}
         # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
         yield Certain(
-            "none of the endpoints stays",
+            Coded("all-endpoints-replaced", "none of the endpoints stays"),
             f"{install}, and run `systemctl restart patroni` there, on the primary first",
             has_begun=not replaces_installed or wanted == {*cluster.client_urls},
         )

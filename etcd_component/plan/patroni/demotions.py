@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import some_of
@@ -92,10 +93,18 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
                 " To accept the demotion, declare the cluster with {accept} for one more update",
                 accept=accepting((each.name for each in exposed), accepted),
             )
-            text = f"{_demotes(exposed)}, because the cluster is deleted"
+            text = Coded(
+                "deletion-demotes-primary",
+                "{demotes}, because the cluster is deleted",
+                demotes=_demotes(exposed),
+            )
             yield Problem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
         elif seen and (doubt := seen.reading.doubt):
-            text = f"it is deleted, and whether Patroni still uses it is unknown: {doubt}"
+            text = Coded(
+                "deletion-may-demote-primary",
+                "it is deleted, and whether Patroni still uses it is unknown: {doubt}",
+                doubt=doubt,
+            )
             check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
             yield Problem(f"cluster {record.name}", text, check, is_warning=True)
 
@@ -116,7 +125,11 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
         if _is_declared(plan) and not seen.live:
             for risk in settings.of_election(plan, Scope("")):
-                text = "with its default times, Patroni demotes its primary if " + risk.condition
+                text = Coded(
+                    "demotion-with-default-times",
+                    "with its default times, Patroni demotes its primary if {condition}",
+                    condition=risk.condition,
+                )
                 yield _warning(
                     plan, text, join(_NEXT_LINE, Instructions(stack, plan).check(risk, ()))
                 )
@@ -128,10 +141,18 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
         )
         if reading.error or reading.is_stale:
             if may_demote and (_is_declared(plan) or reading.scopes or reading.skipped):
-                text = f"this edit was not checked against Patroni's keys: {reading.doubt}"
+                text = Coded(
+                    "patroni-keys-unread",
+                    "this edit was not checked against Patroni's keys: {doubt}",
+                    doubt=reading.doubt,
+                )
                 yield _warning(plan, text, "Take the steps for clients yourself")
         elif reading.skipped:
-            text = f"this edit was not checked against all of Patroni's keys: {reading.doubt}"
+            text = Coded(
+                "patroni-keys-partly-read",
+                "this edit was not checked against all of Patroni's keys: {doubt}",
+                doubt=reading.doubt,
+            )
             advice = "A scope that `etcd-cluster status --all-scopes` lacks may lose its primary"
             yield _warning(plan, text, advice)
 
@@ -141,7 +162,7 @@ def _is_declared(plan: ClusterPlan) -> bool:
     return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
 
 
-def _warning(plan: ClusterPlan, text: str, advice: str) -> Problem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Problem:
     remedy = by_hand(Action.DECIDE, advice + ".")
     return Problem(plan.place, text, remedy, is_warning=True, separator=_NEXT_LINE)
 
@@ -177,37 +198,65 @@ def _refusal(
 ) -> Problem:
     lines = steps.ways_around(risk, scopes)
     if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
-        lines.append(f"The pause has not reached {some_of(late, _MOST_NAMES)} yet")
-    return _refused(plan, scopes, f"{_demotes(scopes)}, because " + risk.cause, lines)
+        lines.append(
+            Coded(
+                "pause-not-on-all-members",
+                "The pause has not reached {names} yet",
+                names=some_of(late, _MOST_NAMES),
+            )
+        )
+    return _refused(plan, scopes, _certainly(risk, scopes), lines)
 
 
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
     way = "Take back this edit, run `pulumi up` until it names no server, and repeat the edit"
     lines = ["these are not shown to use another login:\n  " + join(_NEXT_LINE, risk.unshown), way]
-    return _refused(plan, scopes, f"{_demotes(scopes)} if " + risk.condition, lines)
+    text = Coded(
+        "demotion-not-ruled-out",
+        "{demotes} if {condition}",
+        demotes=_demotes(scopes),
+        condition=risk.condition,
+    )
+    return _refused(plan, scopes, text, lines)
 
 
-def _refused(plan: ClusterPlan, scopes: Sequence[Scope], text: str, ways: Sequence[str]) -> Problem:
+def _refused(
+    plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
+) -> Problem:
     accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
-    lines = [*ways, *without_edit(plan), "To accept the demotion, set " + accept]
+    last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
+    lines = [*ways, *without_edit(plan), last]
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
 def _warnings(
     steps: Instructions, risk: Risk, scopes: Sequence[Scope]
-) -> Iterator[tuple[str, str]]:
+) -> Iterator[tuple[Coded, str]]:
     if isinstance(risk, Possible):
-        yield (
-            f"{_demotes(scopes)} if " + risk.condition,
-            join(_NEXT_LINE, steps.check(risk, scopes)),
+        text = Coded(
+            "demotion-possible",
+            "{demotes} if {condition}",
+            demotes=_demotes(scopes),
+            condition=risk.condition,
         )
+        yield text, join(_NEXT_LINE, steps.check(risk, scopes))
         return
     if paused := [each for each in scopes if each.stays_paused]:
-        text = f"{_demotes(paused)} if the pause ends too early, because " + risk.cause
+        text = Coded(
+            "demotion-after-pause",
+            "{demotes} if the pause ends too early, because {cause}",
+            demotes=_demotes(paused),
+            cause=risk.cause,
+        )
         yield text, join(_NEXT_LINE, steps.in_pause(risk, paused))
     if others := [each for each in scopes if not each.stays_paused]:
-        text = f"{_demotes(others)}, because " + risk.cause
-        yield text, join(_NEXT_LINE, steps.without_pause(risk, others))
+        yield _certainly(risk, others), join(_NEXT_LINE, steps.without_pause(risk, others))
+
+
+def _certainly(risk: Certain, scopes: Sequence[Scope]) -> Coded:
+    return Coded(
+        "demotion-certain", "{demotes}, because {cause}", demotes=_demotes(scopes), cause=risk.cause
+    )
 
 
 def _afterwards(
@@ -216,13 +265,14 @@ def _afterwards(
     if isinstance(risk, Certain) or risk.afterwards is None:
         return None
     left = join(_NEXT_LINE, steps.left(risk, scopes))
-    return left and f"{plan.place}: Patroni in {_named(scopes)}: " + left + "."
+    return left and f"{plan.place}: Patroni in " + _named(scopes) + ": " + left + "."
 
 
 def _demotes(scopes: Sequence[Scope]) -> str:
-    return f"Patroni demotes its primary in {_named(scopes)}"
+    return "Patroni demotes its primary in " + _named(scopes)
 
 
 def _named(scopes: Sequence[Scope]) -> str:
     names = some_of((each.name for each in scopes), _MOST_NAMES)
-    return f"{'scopes' if scopes[1:] else 'scope'} {names}"
+    noun = "scopes" if scopes[1:] else "scope"
+    return Coded("scopes-at-risk", "{noun} {names}", noun=noun, names=names)

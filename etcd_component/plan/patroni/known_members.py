@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
@@ -57,20 +58,34 @@ def wait_before(
         return None
     subject = f"the {departure.change.value} of {join_words(departure.going)}"
     longest = max(map(discovery_seconds, late))
-    reason = (
-        f"{_who(late)} may not know {join_words(others)} yet. It takes up to {longest} s to learn"
-        " of a member (10 x ttl, at least 300 s, plus three cycles), and without one it loses its"
-        " primary"
+    reason = Coded(
+        "members-unknown-to-patroni",
+        "{who} may not know {names} yet. It takes up to {longest} s to learn of a member (10 x"
+        " ttl, at least 300 s, plus three cycles), and without one it loses its primary",
+        who=_who(late),
+        names=join_words(others),
+        longest=longest,
     )
     # A higher quota takes effect with the restarts. A removal comes later, and frees no space.
     needs_space = departure.change is not DepartureKind.REMOVAL and any(
         s.is_full for s in seen.values()
     )
     if departure.delays_cure or needs_space or not (usable and going & serving):
-        text = f"{reason}. A recovery comes first, so the update does not wait for that"
+        text = Coded(
+            "departure-without-wait",
+            "{reason}. A recovery comes first, so the update does not wait for that",
+            reason=reason,
+        )
         return Wait(0, subject, text, _IF_CUT_OFF)
     seconds = math.ceil(longest - age)
-    return Wait(seconds, subject, f"{subject} waits {seconds} s, because {reason}", _WHILE_WAITING)
+    text = Coded(
+        "departure-waits",
+        "{subject} waits {seconds} s, because {reason}",
+        subject=subject,
+        seconds=seconds,
+        reason=reason,
+    )
+    return Wait(seconds, subject, text, _WHILE_WAITING)
 
 
 def longest_wait(
@@ -105,6 +120,11 @@ def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:
 
 def _who(scopes: Sequence[Scope]) -> str:
     if _UNREAD in scopes:
-        return "Patroni, whose keys could not be read,"
+        return Coded("patroni-in-unread-scopes", "Patroni, whose keys could not be read,")
     names = some_of((each.name for each in scopes), _MOST_NAMES)
-    return f"Patroni in {'scopes' if scopes[1:] else 'scope'} {names}"
+    return Coded(
+        "patroni-in-scopes",
+        "Patroni in {noun} {names}",
+        noun="scopes" if scopes[1:] else "scope",
+        names=names,
+    )

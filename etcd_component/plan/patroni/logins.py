@@ -14,6 +14,7 @@ from functools import cached_property
 
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.model import ROOT, User, backup, defrag
@@ -142,7 +143,12 @@ class Logins:
             yield in_use
         else:
             if lost:
-                condition = f"it logs in as {_any_of(lost)}, because {_causes(lost)}"
+                condition = Coded(
+                    "login-may-end",
+                    "it logs in as {users}, because {causes}",
+                    users=_any_of(lost),
+                    causes=_causes(lost),
+                )
                 risk = self._unless_it_uses(
                     staying, scope, condition + self._other_prefixes(scope, lost)
                 )
@@ -151,7 +157,11 @@ class Logins:
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
                 yield Possible(
-                    f"the declared password of {_any_of(taken_over)} is not the one in use",
+                    Coded(
+                        "declared-password-may-differ",
+                        "the declared password of {users} is not the one in use",
+                        users=_any_of(taken_over),
+                    ),
                     "On each database server, compare it with `password` below `etcd3` in"
                     " $PATRONICTL_CONFIG_FILE",
                     afterwards="",
@@ -187,7 +197,13 @@ class Logins:
         if name in self._settings.deliveries:
             way = f"give client {name} its present password and the prefix {self._prefix(scope)}"
         return Certain(
-            f"Patroni on {in_use[name]} logs in as {name}, and {_causes({name: ending[name]})}",
+            Coded(
+                "login-in-use-ends",
+                "Patroni on {server} logs in as {user}, and {cause}",
+                server=in_use[name],
+                user=name,
+                cause=_causes({name: ending[name]}),
+            ),
             self._repair(scope),
             way,
             self._has_begun or is_pending,
@@ -321,7 +337,10 @@ class Logins:
             way = f"{hint}. Otherwise, {way}"
         if prefixes := self._other_prefixes(scope, lost):
             way = f"correct that if it is a typo. Otherwise, {way}"
-        return Certain(_causes(lost) + prefixes, self._repair(scope), way, has_begun)
+        cause = Coded(
+            "last-login-ends", "{causes}{prefixes}", causes=_causes(lost), prefixes=prefixes
+        )
+        return Certain(cause, self._repair(scope), way, has_begun)
 
     def _easy_way(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
         """Recommend `hosts` if the same edit would then pass."""
@@ -345,8 +364,13 @@ class Logins:
             if not needed.startswith(key)
             and (name in lost or not any(each.startswith(key) for each in self._prefixes))
         ]
-        return (
-            f" (it needs the prefix {self._prefix(scope)}, but {some_of(others)})" if others else ""
+        if not others:
+            return ""
+        return Coded(
+            "scope-prefix-not-granted",
+            " (it needs the prefix {needed}, but {granted})",
+            needed=self._prefix(scope),
+            granted=some_of(others),
         )
 
     def _of_authentication(self, scope: Scope, staying: Collection[str]) -> Risk:
@@ -361,22 +385,26 @@ class Logins:
             if coverage.delivering(self._plan, scope.prefix):
                 before, restart = "", _after_delivery("restart")
             return Possible(
-                "it has no login, because " + cause,
+                Coded("auth-may-lack-login", "it has no login, because {cause}", cause=cause),
                 f"{pause}, because some releases crash even with a login.{before} After the update,"
                 f" {restart}. {RESUME}",
                 needs_writes=True,
                 afterwards=f"{restart}. {RESUME}",
             )
         repair = self._repair(scope, "restart")
-        return Certain(cause + " before it has a user", repair, has_begun=self._has_begun)
+        too_early = Coded("auth-before-user", "{cause} before it has a user", cause=cause)
+        return Certain(too_early, repair, has_begun=self._has_begun)
 
     def _of_root(self, scope: Scope, others: Collection[str]) -> Risk:
         if others:
-            condition = "it logs in as root, whose password changes"
+            condition = Coded("root-login-may-end", "it logs in as root, whose password changes")
             return self._unless_it_uses(others, scope, condition)
         repair = f"give each Patroni the new password; {_activate('reload')}"
         return Certain(
-            "root's password changes, and no other user can write the scope",
+            Coded(
+                "only-root-login-ends",
+                "root's password changes, and no other user can write the scope",
+            ),
             _after_delivery("reload") if coverage.delivering(self._plan, scope.prefix) else repair,
             self._other_client(scope, "a client", "Then repeat the edit"),
             self._has_begun or self._plan.previous.access.is_root_changing,
@@ -395,7 +423,7 @@ class Logins:
         if serials and not coverage.delivering(self._plan, scope.prefix):
             other = f"a serial other than {_any_of(serials)}"
             yield Possible(
-                "it still has a certificate that is revoked",
+                Coded("certificate-may-be-revoked", "it still has a certificate that is revoked"),
                 f"{must_show(database_servers.show_certificate('serial'), other)}. {COPY_FIRST}",
                 renews_files=True,
                 afterwards="" if self._plan.trust_change.tries_new_files else None,

@@ -5,6 +5,7 @@ from typing import Final
 
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import AUTHENTICATION, FIXED_PATRONI, STRICTER_LOGINS
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model.words import join_words
@@ -54,7 +55,8 @@ def of_election(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
     unless = " while a replica does not answer" if scope.is_failsafe else ""
     if needed and _elects_slower(plan):
         yield Possible(
-            Text(
+            Coded(
+                "election-outlasts-retry-timeout",
                 "etcd's leader fails{unless}, because with {etcd_election_timeout:{timeout}} an"
                 " election can take {seconds} s, and its `retry_timeout` is {retry} s",
                 unless=unless,
@@ -72,8 +74,12 @@ def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
     is_covered = scope.is_failsafe or scope.is_paused
     if restarts_voter and len(plan.cluster.voters) < _SPARE_VOTER and not is_covered:
         yield Possible(
-            f"a restart takes longer than its `retry_timeout` of {scope.retry_timeout} s,"
-            " because etcd has no voter to spare",
+            Coded(
+                "restart-outlasts-retry-timeout",
+                "a restart takes longer than its `retry_timeout` of {retry} s, because etcd has no"
+                " voter to spare",
+                retry=scope.retry_timeout,
+            ),
             "Run `patronictl pause --wait` before the update, and `patronictl resume` after it",
             needs_writes=True,
             afterwards="if you have paused it, run `patronictl resume`",
@@ -94,7 +100,12 @@ def _of_release(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
         if len(old) < len(scope.servers):
             releases += f" on {join_words(each.name for each in old)}"
         yield Certain(
-            f"Patroni {releases} is too old to renew its lease with etcd {settings.version}",
+            Coded(
+                "patroni-too-old",
+                "Patroni {releases} is too old to renew its lease with etcd {version}",
+                releases=releases,
+                version=settings.version,
+            ),
             _UPDATE,
             # Without the pause, a restart of Patroni stops PostgreSQL.
             f"first run `patronictl pause --wait`, {_UPDATE}. {RESUME}",
@@ -103,7 +114,11 @@ def _of_release(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
         )
     elif is_new and not all(each.version for each in scope.servers):
         yield Possible(
-            f"it is too old for etcd {settings.version}, which its keys do not show",
+            Coded(
+                "patroni-may-be-too-old",
+                "it is too old for etcd {version}, which its keys do not show",
+                version=settings.version,
+            ),
             f"On each database server, `patroni --version` must show {FIXED_PATRONI}, and Patroni"
             " must have restarted since that was installed",
         )
@@ -139,7 +154,13 @@ def _of_limits(plan: ClusterPlan) -> Iterator[Possible]:
         value = plan.cluster.settings.options.get(key, -1)
         if value in harmful and _running(plan, key) - {str(value)}:
             yield Possible(
-                f"`{key}: {value}` {effect}",
+                Coded(
+                    "option-limits-patroni",
+                    "`{key}: {value}` {effect}",
+                    key=key,
+                    value=value,
+                    effect=effect,
+                ),
                 Text(
                     "Delete that from {etcd_options}, or try it during a pause, and read {log}",
                     log=database_servers.LOG,

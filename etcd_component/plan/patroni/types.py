@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 
+from etcd_component.advice.codes import Coded
 from etcd_component.model import Node
 
 
@@ -40,5 +41,5 @@ class Wait:
     """The length of the wait; 0 if the update goes ahead although Patroni may know none."""
     subject: str
     """The step that waits, such as "the removal of etcd-1"."""
-    text: str
+    text: Coded
     advice: str

@@ -6,8 +6,8 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
@@ -59,9 +59,8 @@ def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
     early_signer = _early_signer(plan)
     if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
         yield _other_issuer(plan)
-    else:
-        steps = rotation_steps.way(plan, may_sign=_may_sign(plan))
-        yield Problem(plan.place, early_signer or _early_removal(plan), steps)
+    elif text := early_signer or _early_removal(plan):
+        yield Problem(plan.place, text, rotation_steps.way(plan, may_sign=_may_sign(plan)))
 
 
 def _may_sign(plan: ClusterPlan) -> bool:
@@ -76,36 +75,39 @@ def _may_sign(plan: ClusterPlan) -> bool:
     )
 
 
-def _early_signer(plan: ClusterPlan) -> str:
-    """Say why the declared CA cannot begin to sign; empty if it can, or signs already."""
+def _early_signer(plan: ClusterPlan) -> Coded | None:
+    """Say why the declared CA cannot begin to sign; None if it can, or signs already."""
     pki, cluster, settings = plan.previous.pki, plan.cluster, plan.cluster.settings
     if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(plan):
-        return ""
+        return None
     if trusted_labels(cluster) in pki.trusted and _may_sign(plan):
-        return ""
+        return None
     if len(settings.authorities) > 1:
-        return Text(
+        return Coded(
+            "signer-not-trusted-yet",
             "CA {signer} cannot sign yet ({etcd_ca_signing}): not all members trust the CAs"
             " {listed}",
             signer=settings.signer,
             listed=" and ".join(map(str, settings.authorities)),
         )
-    return Text(
+    return Coded(
+        "ca-exchanged-at-once",
         "only CA {signer} would be trusted ({etcd_ca_trusted}), but certificates of another CA"
         " are in use and would be rejected",
         signer=settings.signer,
     )
 
 
-def _early_removal(plan: ClusterPlan) -> str:
-    """Say why a CA must stay although another one is on record as the signer; else empty."""
+def _early_removal(plan: ClusterPlan) -> Coded | None:
+    """Say why a CA must stay although another one is on record as the signer; else None."""
     if not plan.previous.pki.trusted:
-        return ""
+        return None
     declared = plan.cluster.settings.authorities
     dropped = [str(each) for each in cas_in_use.in_use(plan) if each not in declared]
     if not dropped:
-        return ""
-    return Text(
+        return None
+    return Coded(
+        "removed-ca-still-in-use",
         "CA {dropped} would no longer be trusted ({etcd_ca_trusted}), but after an unfinished"
         " update, members or clients may have its certificates",
         dropped=join_words(dropped),
@@ -115,7 +117,8 @@ def _early_removal(plan: ClusterPlan) -> str:
 def _other_issuer(plan: ClusterPlan) -> Problem:
     return Problem(
         plan.place,
-        Text(
+        Coded(
+            "client-issuer-changed",
             "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
             " CA {issuer} cannot take its place yet",
             issuer=plan.cluster.settings.issuer,

@@ -5,6 +5,7 @@ No trial shows this: the agent and the peers use TLS 1.3, which ignores the sett
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster
 from etcd_component.plan.problem import Problem
@@ -21,8 +22,11 @@ def only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
     if is_new_fault and (may_have_clients or lacks_tls_1_3):
         yield Problem(
             plan.place,
-            "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so"
-            " clients with TLS 1.2 would be refused",
+            Coded(
+                "cipher-suites-only-rsa",
+                "cipher-suites allows only RSA, but the members get certificates with ECDSA keys,"
+                " so clients with TLS 1.2 would be refused",
+            ),
             Remedy(
                 "add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in {options}",
                 options=Edit("etcd_options", EditKind.SET),

@@ -6,6 +6,7 @@ removal of a client, or a change of its login, ends its certificates: they stay 
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster
@@ -61,8 +62,13 @@ def unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
             )
             yield Problem(
                 plan.place,
-                f"generation {number} of client {name} is listed as revoked, but the state knows"
-                " no certificate of it, so that entry revokes nothing",
+                Coded(
+                    "revoked-generation-unknown",
+                    "generation {number} of client {client} is listed as revoked, but the state"
+                    " knows no certificate of it, so that entry revokes nothing",
+                    number=number,
+                    client=name,
+                ),
                 by_hand(Action.DECIDE, advice),
                 is_warning=True,
                 separator=". ",

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import EXTERNAL, Authority, Cluster
@@ -45,12 +46,17 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
         # The lines were deleted after a rotation. Another CA 1 would gain nothing.
-        yield _update(needed, signer) + ". CA 1 no longer exists, so keep these settings"
+        yield _update(needed, signer) + Coded(
+            "rotation-already-done", ". CA 1 no longer exists, so keep these settings"
+        )
         return
     if settings.keeps_certificates and previous.has_issued_certificates:
         *first, last = _update(_listed(previous, needed), max(needed, key=_number)), *files
         yield from first
-        yield last + ". Members cannot return to a CA without its key, so keep these settings"
+        yield last + Coded(
+            "rotation-not-revertible",
+            ". Members cannot return to a CA without its key, so keep these settings",
+        )
         return
     if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
         # That setting changes only in an update that adds no CA.

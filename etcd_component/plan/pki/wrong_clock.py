@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.plan.pki import ca_renewal
 from etcd_component.plan.problem import Problem
@@ -16,8 +17,11 @@ def valid_on_nodes(stack: StackPlan) -> Iterator[Problem]:
         times = [time for name, time in stack.observed.clocks.items() if name in plan.members]
         valid = [time for time in times if not ca_renewal.expired(pki, settings, time)]
         if plan.pki.expired_ca and 2 * len(valid) > len(times):
-            text = (
-                f"its CA is valid by the nodes' clocks ({utc(valid[0])}), but this machine's"
-                f" ({utc(plan.now)}) would have it replaced"
+            text = Coded(
+                "ca-expired-by-local-clock",
+                "its CA is valid by the nodes' clocks ({on_nodes}), but this machine's ({here})"
+                " would have it replaced",
+                on_nodes=utc(valid[0]),
+                here=utc(plan.now),
             )
             yield Problem(plan.place, text, by_hand(Action.SET_CLOCK, "set the wrong clock first"))

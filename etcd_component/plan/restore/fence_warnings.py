@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import join
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
@@ -20,9 +22,13 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn if the cluster has left machines behind, and this update affects their fence."""
     machines = plan.fencing.left_behind
     if machines and (effects := [*_effects(plan, machines)]):
-        text = (
-            f"{plan.place} is restored without {_named(machines)}, and lost machines that return"
-            f" can form A SECOND CLUSTER with the former data. {' '.join(effects)}"
+        text = Coded(
+            "fence-weakened",
+            "{place} is restored without {machines}, and lost machines that return can form A"
+            " SECOND CLUSTER with the former data. {effects}",
+            place=plan.place,
+            machines=_named(machines),
+            effects=join(" ", effects),
         )
         remedy = by_hand(Action.OTHER, _ADVICE)
         remedy += (
@@ -47,17 +53,28 @@ def _named(machines: Sequence[LeftBehind]) -> str:
 
 def _effects(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
     if _changes_peer_port(plan):
-        yield "With another peer port, they CANNOT BE FENCED any more."
+        yield Coded(
+            "fence-lost-by-peer-port", "With another peer port, they CANNOT BE FENCED any more."
+        )
     if plan.pki.rotation.takes_step:
-        yield "Once another CA signs, they CANNOT BE FENCED any more."
+        yield Coded(
+            "fence-lost-by-ca-rotation", "Once another CA signs, they CANNOT BE FENCED any more."
+        )
     if changes := [*_of_members(plan, machines)]:
         yield (
-            f"After {join_words(changes)}, they may not find the restored cluster, and are then"
-            " fenced late or NOT FENCED at all."
+            Coded(
+                "fence-late-after-member-changes",
+                "After {changes}, they may not find the restored cluster, and are then fenced late"
+                " or NOT FENCED at all.",
+                changes=join_words(changes),
+            )
         )
     declared = {instance.name for instance in plan.cluster.instances}
     if any(each.name in plan.previous.instances.keys() - declared for each in machines):
-        yield "Removing them from the stack does not stop them, so the stack remembers them."
+        yield Coded(
+            "fence-outlasts-removal",
+            "Removing them from the stack does not stop them, so the stack remembers them.",
+        )
 
 
 def _changes_peer_port(plan: ClusterPlan) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
@@ -66,8 +67,13 @@ def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
     if missed and (fix := _missing_edits(plan.previous, plan.cluster, restored, missed)):
         yield Problem(
             plan.place,
-            f"{join_words([instance.name for instance in missed])} missed restore {restored},"
-            " and cannot return with the former data; reverting the edit does not undo a restore",
+            Coded(
+                "return-after-missed-restore",
+                "{names} missed restore {number}, and cannot return with the former data;"
+                " reverting the edit does not undo a restore",
+                names=join_words([instance.name for instance in missed]),
+                number=restored,
+            ),
             fix,
         )
 

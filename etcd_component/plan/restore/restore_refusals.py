@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
-from etcd_component.advice.text import Text
 from etcd_component.model import Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.observations import SnapshotFile
@@ -31,9 +31,10 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
         older = f"to delete the data from before restore {last}, set number: {last}; "
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "former-data-deleted-too-early",
                 "{etcd_restore}: rm_former_data would delete the former data before the restored"
-                " data has been checked"
+                " data has been checked",
             ),
             Remedy(
                 "{older}delete rm_former_data, and set it once restore {number} is done",
@@ -42,7 +43,6 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
                 number=number,
             ),
         )
-    began = Text("{etcd_restore}: restore {number} began on", number=number)
     anew = Remedy(
         "set number: {number} to begin with another member",
         edit=Edit("etcd_restore.number", number + 1),
@@ -53,16 +53,22 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
         if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
             yield Problem(
                 plan.place,
-                Text("{began} {name}, which is lost", began=began, name=instance.name),
+                Coded(
+                    "restore-seed-lost",
+                    "{etcd_restore}: restore {number} began on {name}, which is lost",
+                    number=number,
+                    name=instance.name,
+                ),
                 anew,
             )
     # The first seed may have switched, and would go on serving.
     if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
         yield Problem(
             plan.place,
-            Text(
-                "{began} {seed}, not on {survivor}",
-                began=began,
+            Coded(
+                "restore-seed-changed",
+                "{etcd_restore}: restore {number} began on {seed}, not on {survivor}",
+                number=number,
                 seed=seed,
                 survivor=wanted.survivor,
             ),
@@ -72,7 +78,8 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
     if wanted.survivor and wanted.survivor not in present:
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "restore-survivor-unavailable",
                 "{etcd_restore}: {survivor} is lost or not in the {inventory}",
                 survivor=wanted.survivor,
             ),
@@ -92,7 +99,8 @@ def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
     ):
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "restore-number-used",
                 "{etcd_restore}: restore {last} was done before, so nothing would be restored",
                 last=last,
             ),
@@ -110,25 +118,42 @@ def unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
         plan = stack.cluster(name)
         quota = plan.cluster.settings.quota_bytes
         if plan.restore and (fault := _fault(file, plan.restore.wanted, quota)):
-            text = Text("{etcd_restore}: {problem}", problem=fault.problem)
+            text = Coded(
+                "snapshot-file-unusable", "{etcd_restore}: {problem}", problem=fault.problem
+            )
             yield Problem(plan.place, text, fault.fix)
 
 
 def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | None:
     if not file.exists:
         return MachineFinding(
-            f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
+            Coded(
+                "snapshot-file-missing",
+                "{name} is neither latest, nor the name of a backup or an instance, nor a file",
+                name=file.name,
+            ),
             by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
         )
     if not file.is_readable:
         fix = by_hand(Action.OTHER, "give your user access to it")
-        return MachineFinding(f"{file.path} cannot be read", fix)
+        return MachineFinding(
+            Coded("snapshot-file-unreadable", "{path} cannot be read", path=file.path), fix
+        )
     if file.is_encrypted:
         fix = by_hand(Action.OTHER, "add its passphrase or identity")
-        return None if wanted.keys else MachineFinding(f"{file.name} is encrypted", fix)
+        text = Coded("snapshot-file-encrypted", "{name} is encrypted", name=file.name)
+        return None if wanted.keys else MachineFinding(text, fix)
     if file.damage is not None:
         fix = by_hand(Action.OTHER, "copy it again, or set `from` to another snapshot")
-        return MachineFinding(f"{file.name} cannot be restored: {file.damage}", fix)
+        return MachineFinding(
+            Coded(
+                "snapshot-file-damaged",
+                "{name} cannot be restored: {damage}",
+                name=file.name,
+                damage=file.damage,
+            ),
+            fix,
+        )
     return over_quota(file.name, file.size, quota)
 
 
@@ -140,7 +165,8 @@ def done_on_other_nodes(stack: StackPlan) -> Iterator[Problem]:
         wanted, seed = plan.restore.wanted, plan.restore.seed
         # The steps of a node that does not answer fail before any member stops.
         if seed in stack.observed.not_restored:
-            text = Text(
+            text = Coded(
+                "restore-done-on-other-nodes",
                 "{etcd_restore}: restore {number} is over on {done}, so it cannot begin with"
                 " {seed}",
                 number=wanted.number,

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from etcd_component.advice import clients
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api import minors, versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
@@ -59,8 +60,13 @@ def _locked_out_patroni(settings: Settings) -> MachineFinding | None:
     if not names:
         return None
     return MachineFinding(
-        f"etcd {settings.version} lists its members only for the role root, so no release of"
-        f" Patroni can start as {_some(names)}",
+        Coded(
+            "release-locks-out-patroni",
+            "etcd {version} lists its members only for the role root, so no release of Patroni can"
+            " start as {users}",
+            version=settings.version,
+            users=_some(names),
+        ),
         Remedy(
             'choose a later release, such as {etcd_version:"{newest}"}',
             edit=Edit("etcd_version", releases.newest(settings.minor)),
@@ -84,7 +90,12 @@ def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
         how=_how_to_install(settings, fixed),
         first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
     )
-    text = f"etcd {settings.version} {'. It also '.join(faults)}"
+    text = Coded(
+        "release-has-bugs",
+        "etcd {version} {faults}",
+        version=settings.version,
+        faults=join(". It also ", faults),
+    )
     yield Problem(
         plan.place,
         text,
@@ -100,7 +111,11 @@ def _reading_too_much(cluster: Cluster) -> Iterator[str]:
     if _may_have_undeclared_users(cluster.settings):
         names.append("any undeclared user with limited rights")
     if names and versions.reads_beyond_permission(cluster.settings.version):
-        yield f"lets a user read all keys that sort after its own, which concerns {_some(names)}"
+        yield Coded(
+            "bug-reads-beyond-permission",
+            "lets a user read all keys that sort after its own, which concerns {users}",
+            users=_some(names),
+        )
 
 
 def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
@@ -117,9 +132,15 @@ def _calls_for_root_only(cluster: Cluster) -> Iterator[str]:
     has_others = bool(limited - known) or _may_have_undeclared_users(settings)
     may_have_patroni = has_others or _patroni_users(settings)
     if may_have_patroni and versions.lists_members_for_root_only(settings.version):
-        yield "lists its members only for the role root, without which no Patroni can start"
+        yield Coded(
+            "bug-member-list-for-root-only",
+            "lists its members only for the role root, without which no Patroni can start",
+        )
     if has_others and versions.reports_status_to_root_only(settings.version):
-        yield "answers `Status` only for the role root, and clients such as Cilium call it"
+        yield Coded(
+            "bug-status-for-root-only",
+            "answers `Status` only for the role root, and clients such as Cilium call it",
+        )
 
 
 def _may_have_undeclared_users(settings: Settings) -> bool:
@@ -128,7 +149,7 @@ def _may_have_undeclared_users(settings: Settings) -> bool:
 
 
 def _how_to_install(settings: Settings, version: str) -> str:
-    pin = Text('set {etcd_version:"{version}"}', version=version)
+    pin: str = Coded("upgrade-to-fixed-release", 'set {etcd_version:"{version}"}', version=version)
     if settings.install == "package":
         return pin + " once the nodes' repositories have that release"
     if settings.install == "preinstalled":
@@ -145,7 +166,8 @@ def _without_checksums(settings: Settings) -> str:
     """Offer the recommended release as an alternative, if one update can reach it."""
     if versions.older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
         return ""
-    return Text(
+    return Coded(
+        "upgrade-to-recommended-release",
         ', or else {etcd_version:"{version}"} without {etcd_archive_sha256}',
         version=releases.recommended(),
     )

@@ -6,6 +6,7 @@ a machine that is down keeps it until an update reaches it.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -37,8 +38,11 @@ def unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
     if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
         yield Problem(
             plan.place,
-            f"without a working login, {join_words(missed)} will not learn which voters to prefer"
-            " as leader",
+            Coded(
+                "leader-preference-not-delivered",
+                "without a working login, {names} will not learn which voters to prefer as leader",
+                names=join_words(missed),
+            ),
             Remedy("Run {up} when the login works again", up=UP),
             is_warning=True,
             separator=". ",

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.codes import Coded
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
@@ -33,7 +33,8 @@ def unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
         versions = join_words(sorted({running[each] for each in changing}))
         yield Problem(
             plan.place,
-            Text(
+            Coded(
+                "version-change-unsupported",
                 "cannot change etcd {versions} to {desired}: {problem}",
                 versions=versions,
                 desired=desired,

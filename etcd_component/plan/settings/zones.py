@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from itertools import combinations, product
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
@@ -30,7 +31,7 @@ def weak_layout(stack: StackPlan) -> Iterator[Problem]:
         yield from (each for each in found if not has_placeholder(each.text + each.remedy))
 
 
-def _warning(plan: ClusterPlan, text: str, advice: str, separator: str = "; ") -> Problem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ") -> Problem:
     remedy = by_hand(Action.OTHER, advice)
     return Problem(plan.place, text, remedy, is_warning=True, is_minor=True, separator=separator)
 
@@ -47,14 +48,21 @@ def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
         fix = f"Keep at most {cluster.fault_tolerance} of them in any zone"
     for zone in zones.names(voters):
         if (left := len(zones.outside(zone, voters))) < cluster.quorum:
-            text = (
-                f"{when}the loss of zone {zone} ({', '.join(zones.within(zone, voters))}) would"
-                f" cost the quorum: it leaves {left} of {len(voters)} voters, and writes need"
-                f" {cluster.quorum}"
+            text = Coded(
+                "zone-loss-costs-quorum",
+                "{when}the loss of zone {zone} ({names}) would cost the quorum: it leaves {left}"
+                " of {voters} voters, and writes need {quorum}",
+                when=when,
+                zone=zone,
+                names=", ".join(zones.within(zone, voters)),
+                left=left,
+                voters=len(voters),
+                quorum=cluster.quorum,
             )
             yield _warning(plan, text, fix, ". ")
     if zones.by_instance and (unplaced := zones.within(None, voters)):
-        text = Text(
+        text = Coded(
+            "zone-missing",
             "{etcd_zone} is missing for {names}, so the loss of a zone may cost more voters than"
             " previews, the status and alerts assume",
             names=join_words(unplaced),
@@ -67,7 +75,12 @@ def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Ite
         if first.lower() == second.lower():
             yield _warning(
                 plan,
-                f"{first} and {second} count as two zones",
+                Coded(
+                    "zones-differ-in-case",
+                    "{first} and {second} count as two zones",
+                    first=first,
+                    second=second,
+                ),
                 "if they are one, spell them alike",
             )
     neighbours = [
@@ -78,7 +91,8 @@ def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Ite
         is_same_network = own.node.login.bastion == other.node.login.bastion
         differ = own.zone and other.zone and own.zone != other.zone
         if differ and is_same_network and own.node.machine_keys == other.node.machine_keys:
-            text = Text(
+            text = Coded(
+                "machine-in-two-zones",
                 "{own} is in zone {zone}, but {other} on the same machine is in zone {other_zone}",
                 own=own.name,
                 zone=own.zone,
@@ -98,7 +112,9 @@ def _of_leader(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
         fix = Text("set {etcd_zone} on the {hosts}")
     elif zones.leader not in zones.by_instance.values():
         fix = hint(zones.leader, known, fix)
-    text = Text(
-        "{etcd_leader_zone} has no effect, because no voter is in zone {zone}", zone=zones.leader
+    text = Coded(
+        "leader-zone-without-voter",
+        "{etcd_leader_zone} has no effect, because no voter is in zone {zone}",
+        zone=zones.leader,
     )
     yield _warning(plan, text, fix)
