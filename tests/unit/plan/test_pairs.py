@@ -12,6 +12,7 @@ from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -33,6 +34,7 @@ REFUSED = {
     Operation.RESTORE: {Operation.SHRINK, Operation.MOVE, Operation.UPGRADE, Operation.DOWNGRADE},
 }
 """What must wait at some point of each operation. All other pairs go on at every point."""
+MUST_STAY = Code("root-generation-lowered", number=2)
 
 
 def each_operation(test):
@@ -40,10 +42,6 @@ def each_operation(test):
         ("start", "operation"), BEGUN, ids=lambda value: getattr(value, "value", value)
     )
     return pytest.mark.sampled(2)(cases(test))
-
-
-def refusals(previous, model):
-    return [*map(str, refused(previous, model))]
 
 
 def preview(previous, model):
@@ -65,9 +63,7 @@ def test_the_record_names_the_operation_until_it_has_finished(start, operation):
 @each_operation
 def test_the_same_update_again_goes_on_and_says_that_it_has_work(start, operation):
     model, points, finished = update(start, operation)
-    assert {
-        point: found for point, each in points.items() if (found := refusals(each, model))
-    } == {}
+    assert {point: found for point, each in points.items() if (found := refused(each, model))} == {}
     assert not preview(next(iter(points.values())), model).startswith(NO_CHANGES)
     assert preview(finished, model).startswith(NO_CHANGES)
 
@@ -83,7 +79,7 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
             # From the last rollout on, the next step may have set the password unrecorded.
             logins = (state.stdin(f"{name}-rollout") for name in record_of(state).members)
             must_finish = all(len(each.splitlines()) == 2 for each in logins)
-        assert bool(refusals(state, former)) == must_finish, point
+        assert bool(refused(state, former)) == must_finish, point
         assert preview(state, former)
 
 
@@ -101,8 +97,9 @@ def test_the_preview_says_that_a_reverted_restore_is_given_up():
 
 def test_generation_of_the_password_that_root_has_cannot_be_lowered():
     _, _, finished = update("created", Operation.PASSWORD_ROTATION)
-    (refusal,) = refusals(finished, CREATED)
-    assert "etcd_root_password_generation must stay 2 while etcd may have" in refusal
+    (refusal,) = refused(finished, CREATED)
+    assert refusal == MUST_STAY
+    assert refusal == Code("operation-conflict", rule="revert-of-new-password")
 
 
 @each_operation
@@ -160,12 +157,12 @@ def test_no_generation_before_the_one_in_use_is_accepted_during_a_later_rotation
     second, third = (setting(root_password_generation=number)(CREATED) for number in (2, 3))
     before = exported(second, exported(CREATED))
     _, state = next(interrupted(before, exported(third, before)))
-    assert refusals(state, second) == []
-    assert "etcd_root_password_generation must stay 2" in "".join(refusals(state, CREATED))
+    assert refused(state, second) == []
+    assert MUST_STAY in refused(state, CREATED)
 
 
 def test_a_rotation_that_lifts_the_safeguard_is_not_reverted_once_etcd_has_the_password():
     guarded = setting(safeguard=True)(CREATED)
     before, rotated = exported(guarded), setting(root_password_generation=2)(CREATED)
     state = dict(interrupted(before, exported(rotated, before)))["after etcd-access"]
-    assert "etcd_root_password_generation must stay 2" in "".join(refusals(state, guarded))
+    assert MUST_STAY in refused(state, guarded)

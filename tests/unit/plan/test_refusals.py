@@ -11,9 +11,11 @@ from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.members.learners import no_room_to_join
+from etcd_component.plan.problem import Problem
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -32,8 +34,8 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
     return dataclasses.replace(model, instances=instances)
 
 
-def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
-    return [str(error) for error in refused(before, desired, stage=CheckStage.PREDICTION)]
+def refusals_of(before: LastUpdate, desired: Cluster) -> list[Problem]:
+    return refused(before, desired, stage=CheckStage.PREDICTION)
 
 
 SKIPPED = (
@@ -67,15 +69,17 @@ def test_an_unsupported_change_of_the_minor_version_is_refused(
     before: str, desired: str, reason: str
 ) -> None:
     refusals = refusals_of(after(before, 1), cluster(1, version=desired))
-    assert refusals == ([f"cluster etcd: {reason}"] if reason else [])
+    assert [*map(str, refusals)] == ([f"cluster etcd: {reason}"] if reason else [])
 
 
 def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     learner = with_instance(cluster(2), 2, learner=True)
     before = state_after(recorded(learner))
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
-    assert "etcd-2 is a learner" in refusals
+    assert refusals == Code("version-change-unsupported", desired="3.7.1")
+    assert "etcd-2 is a learner" in refusals.text
     (found,) = conflicts.must_wait(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
+    assert found == Code("operation-denied", names="etcd-2", operation=Operation.GROW)
     assert found.text == "etcd-2 cannot join while the same update begins the upgrade"
     assert refusals_of(after("3.6.14", 1), cluster(2, version="3.6.16")) == []
 
@@ -95,7 +99,8 @@ def test_an_interrupted_change_of_version_may_be_continued_or_reverted() -> None
     assert refusals_of(before, cluster(3, version="3.6.14")) == []
     assert refusals_of(before, cluster(3, version="3.5.35")) == []
     (refusals,) = refusals_of(before, cluster(3, version="3.7.1"))
-    assert "so an earlier version change is incomplete" in refusals
+    assert refusals == Code("version-change-unsupported", desired="3.7.1")
+    assert "so an earlier version change is incomplete" in refusals.text
 
 
 @pytest.mark.parametrize(
@@ -111,14 +116,17 @@ def test_lost_voters_without_a_remaining_quorum_are_refused(
     for seq in lost:
         desired = with_instance(desired, seq, lost=True)
     refusals = refusals_of(after("3.6.14", size), desired)
-    assert bool(refusals) is is_refused
-    assert not refusals or "cannot remove " in refusals[0]
+    assert refusals == [Code("removal-loses-quorum", voters=size)] * is_refused
 
 
 def test_a_learner_does_not_count_for_the_quorum_that_removes_a_lost_voter():
     model = with_instance(cluster(3), 3, learner=True)
     (refusal,) = refusals_of(state_after(recorded(model)), with_instance(model, 2, lost=True))
-    assert "cannot remove etcd-2: 1 of 2 voters would remain (quorum 2)" in refusal
+    assert str(refusal) == (
+        "cluster etcd: cannot remove etcd-2: 1 of 2 voters would remain (quorum 2); restart one of"
+        " them, or correct its address if that has changed; if they are lost for good, restore the"
+        " data of a survivor (etcd_restore)"
+    )
 
 
 def test_a_single_voter_can_remove_a_lost_learner():
@@ -161,7 +169,7 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
 
     before = state_after(recorded(model_of((1, 2), learner=True)))
     errors = [*no_room_to_join(plan_of(before, model_of(numbers, learner=not promoted)))]
-    assert len(errors) == refused
+    assert errors == [Code("too-many-learners", joining="etcd-3", learners="etcd-2")] * refused
 
 
 @pytest.mark.parametrize(
@@ -174,7 +182,7 @@ def test_a_half_done_join_lets_no_further_member_into_a_change_of_version(change
     assert joining.under_way == {Operation.GROW}
     assert not [*conflicts.must_wait(plan_of(joining, cluster(3, version="3.6.14")))]
     (found,) = conflicts.must_wait(plan_of(joining, cluster(3, version=version)))
-    assert found.remedy.endswith("[rule: version-during-join]")
+    assert found == Code("operation-conflict", rule="version-during-join")
 
     both = dataclasses.replace(joining, under_way=joining.under_way | {change})
     (found,) = conflicts.must_wait(plan_of(both, cluster(3, version=version)))

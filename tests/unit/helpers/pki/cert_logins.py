@@ -31,4 +31,4 @@ def exported(**settings):
 
 
 def errors(state, **settings):
-    return [*map(str, refused(state, cluster(3, **settings)))]
+    return refused(state, cluster(3, **settings))

@@ -58,9 +58,13 @@ def planned(before, after, *scopes, in_etcd=None, previous=None, **reading):
     return having_seen(stack, patroni={"etcd": view})
 
 
-def said(stack):
+def problems(stack):
     """Return the refusals, or else the warnings."""
-    return "\n".join(map(str, [*demotions.certain(stack)] or demotions.possible(stack)))
+    return [*demotions.certain(stack)] or [*demotions.possible(stack)]
+
+
+def said(stack):
+    return "\n".join(map(str, problems(stack)))
 
 
 def verdict(stack):

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.advice.remedy import UP, Edit
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
@@ -15,6 +16,7 @@ from etcd_component.render import sample_ca
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.pki.cert_logins import (
     ANOTHER,
     CAS,
@@ -27,6 +29,7 @@ from tests.unit.helpers.pki.cert_logins import (
 )
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.plan.problems import advice_of
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.half_done import interrupted
 
@@ -63,8 +66,20 @@ def test_an_existing_ca_keeps_its_kind_whatever_the_setting_is(setting, signer, 
 @pytest.mark.parametrize("asked", ROTATION)
 def test_the_setting_is_refused_until_the_rotation_has_ended(done, asked):
     (error,) = errors(parse(exported(**ROTATION[done])), **asked, cert_logins=True)
-    assert "set etcd_cert_logins: prepare" in error
-    assert ("to remove that CA" in error) == (done == 2 and asked == ROTATION[3])
+    assert error == Code("cert-logins-before-ca-rotation")
+    first, second = error.remedy.steps
+    assert first == Edit("etcd_cert_logins", "prepare")
+    assert (second == UP) == (done == 2 and asked == ROTATION[3])
+
+
+def test_the_words_of_the_refusal_in_the_last_step():
+    (error,) = errors(parse(exported(**ROTATION[2])), **ON)
+    assert str(error) == (
+        "cluster etcd: etcd_cert_logins cannot be true while members trust a CA that was made"
+        " without it: every certificate with a name would log in without a password, and any"
+        " Patroni would be cut off; set etcd_cert_logins: prepare, leave out the clients that log"
+        " in by certificate, and run `pulumi up` to remove that CA; then repeat this edit"
+    )
 
 
 def test_each_step_of_the_way_is_accepted():
@@ -91,8 +106,8 @@ def test_a_cluster_with_the_setting_rotates_only_to_a_ca_for_logins():
     own = {"ca_trusted": (2, "external"), "ca_signing": 2, "cert_logins": True}
     assert errors(state, **generated, cert_logins=True) == []
     assert errors(state, **own, ca_cert=ANOTHER) == []
-    assert "turns etcd_cert_logins off" in errors(state, **generated)[0]
-    assert "would be root" in errors(state, **own, ca_cert=ORDINARY)[0]
+    assert errors(state, **generated)[0] == Code("operation-conflict", rule="ca-with-end-of-logins")
+    assert errors(state, **own, ca_cert=ORDINARY)[0] == Code("external-ca-not-for-logins")
 
 
 @pytest.mark.parametrize(
@@ -101,26 +116,42 @@ def test_a_cluster_with_the_setting_rotates_only_to_a_ca_for_logins():
     ids=["for logins", "ordinary", "below an ordinary one"],
 )
 def test_each_certificate_of_a_new_clusters_own_ca_needs_the_mark(pem, count):
-    assert len(errors(LastUpdate(), cert_logins=True, ca_cert=pem, ca_key="KEY")) == count
+    found = errors(LastUpdate(), cert_logins=True, ca_cert=pem, ca_key="KEY")
+    assert found == [Code("external-ca-not-for-logins")] * count
+
+
+def test_the_words_for_an_ordinary_external_ca():
+    (error,) = errors(LastUpdate(), cert_logins=True, ca_cert=ORDINARY, ca_key="KEY")
+    assert error.text == (
+        "etcd_cert_logins cannot be true with the CA of etcd_ca_cert: every certificate with a name"
+        " would log in without a password, and one that is named root would be root"
+    )
 
 
 def test_the_ca_of_a_failed_creation_is_not_reused():
     outputs = {(resource_types.CA_CERTIFICATE, generated_ca("etcd", 1)): {"certPem": ORDINARY}}
     outputs[resource_types.CLUSTER, "etcd"] = {}
-    assert "put 2 in its place" in errors(LastUpdate(outputs=outputs), cert_logins=True)[0]
+    error = errors(LastUpdate(outputs=outputs), cert_logins=True)[0]
+    assert error == Code("generated-ca-not-for-logins", ca=1)
+    assert error.remedy == "put 2 in its place in etcd_ca_trusted, which generates another"
     assert errors(LastUpdate(outputs=outputs), **ON) == []
 
 
 @pytest.mark.parametrize(
-    ("done", "step"),
-    [*enumerate(["add a new CA", "etcd_ca_signing: 2", "remove 1 from", "you can set"])],
+    ("done", "step", "words"),
+    [
+        (0, Code("next-add-ca"), "add a new CA to etcd_ca_trusted"),
+        (1, Code("next-change-signer", ca=2), "set etcd_ca_signing: 2"),
+        (2, Code("next-remove-ca", ca=1), "remove 1 from etcd_ca_trusted"),
+        (3, Code("next-enable-cert-logins"), "you can set etcd_cert_logins: true"),
+    ],
 )
-def test_prepare_names_the_next_step(done, step):
+def test_prepare_names_the_next_step(done, step, words):
     model = cluster(3, **ROTATION[done], cert_logins="prepare")
-    (warning,) = map(
-        str, cert_logins.only_prepared(plan_of(parse(exported(**ROTATION[done])), model))
-    )
-    assert step in warning
+    (warning,) = cert_logins.only_prepared(plan_of(parse(exported(**ROTATION[done])), model))
+    assert warning == Code("cert-logins-only-prepared")
+    assert advice_of(warning) == [step]
+    assert words in warning.remedy
 
 
 def test_the_preview_speaks_of_the_client_and_not_of_its_user():
@@ -146,7 +177,8 @@ def test_two_clusters_cannot_share_a_ca_for_logins(second, count):
         cluster(1, name, cert_logins=True, ca_cert=pem, ca_key="KEY")
         for name, pem in (("prod", FOR_LOGINS), ("test", second))
     ]
-    assert len(refused(StackRecord(), *clusters, stage=CheckStage.PRECONDITION)) == count
+    found = refused(StackRecord(), *clusters, stage=CheckStage.PRECONDITION)
+    assert found == [Code("login-ca-shared")] * count
 
 
 def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():
@@ -155,5 +187,6 @@ def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():
     state = parse(exported(**adopted))
     edit = adopted | {"cert_logins": "prepare", "ca_signing": "external"}
     (error,) = errors(state, **edit, ca_trusted=("external", 2))
-    assert "keep that CA, by default 1" in error
+    assert error == Code("client-issuer-changed", issuer=2)
+    assert error.remedy == "keep that CA, by default 1, before any new one in etcd_ca_trusted"
     assert errors(state, **edit, ca_trusted=("external", 1, 2)) == []

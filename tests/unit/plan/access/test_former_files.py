@@ -20,6 +20,7 @@ from etcd_component.state import backend
 from etcd_component.state.last_update import parse
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.clients.copies import copy_findings
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.pki.client_certificates import declared, resource, up
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import node
@@ -69,7 +70,11 @@ def test_the_update_that_removes_the_last_endpoint_warns():
     assert not warnings(after((1, 2)), members(2, 3))
     assert "reaches only 10.10.10.11:2379" in notes(after((1, 2), (2, 3)))["copy-outdated"]
     (warning,) = warnings(after((1, 2), (2, 3)), members(3, 4))
-    assert "10.10.10.10:2379 and 10.10.10.11:2379, and this update removes the last" in warning.text
+    assert warning.text == (
+        "the client tool may still have files with the endpoints 10.10.10.10:2379 and"
+        " 10.10.10.11:2379, and this update removes the last of them. A program cannot start with"
+        " those files, even if it goes on running"
+    )
     assert (warning.is_warning, warning.is_minor) == (True, False)
     stranded = after((1, 2), (2, 3), (3, 4))
     assert "`etcd-cluster client-replaced prod tool`" in notes(stranded)["copy-stranded"]
@@ -78,7 +83,9 @@ def test_the_update_that_removes_the_last_endpoint_warns():
 
 def test_newer_files_may_lose_their_endpoints_before_the_oldest():
     (warning,) = warnings(after((1, 2), (2, 3), (1, 2)), members(1))
-    assert "10.10.10.11:2379 and 10.10.10.12:2379" in warning.text
+    assert warning == Code(
+        "former-endpoints-gone", endpoints="10.10.10.11:2379 and 10.10.10.12:2379"
+    )
 
 
 def test_a_renewal_does_not_end_the_warning():
@@ -86,7 +93,7 @@ def test_a_renewal_does_not_end_the_warning():
     for state in (after((1, 2)), renewed()):
         assert not warnings(state, model, END - 30 * DAY - 1)
         (warning,) = warnings(state, model, END - 30 * DAY)
-        assert "expires on 2120-01-01" in warning.text
+        assert warning == Code("former-certificate-expiring", ends="expires on 2120-01-01")
     assert [*notes(renewed(), END - 31 * DAY)] == ["copy-outdated"]
     assert "expired on 2120-01-01" in notes(renewed(), END + 1)["copy-expiring"]
 

@@ -47,11 +47,13 @@ def test_the_advice_of_the_update_ends_the_warning(said):
 def test_only_another_password_keeps_a_member_from_leaving():
     previous = after("first", size=2)
     update(previous, "first", 2)
-    with pytest.raises(pulumi.RunError, match="password cannot change"):
+    with pytest.raises(pulumi.RunError, match="rule: password-during-removal"):
         update(previous, "second", 2)
 
 
 def test_only_another_password_keeps_the_generation_from_going_back():
     update(after("first", "first"), "first", 1)
-    with pytest.raises(pulumi.RunError, match="must stay 2"):
+    with pytest.raises(
+        pulumi.RunError, match="etcd_root_password_generation must stay 2 while etcd may have"
+    ):
         update(after("first", "second"), "first", 1)

@@ -9,6 +9,7 @@ from etcd_component.plan import conflicts
 from etcd_component.plan.access.root_password import unknown_password
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import StackRecord
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import state_after
@@ -30,6 +31,7 @@ def test_the_root_password_generation_can_only_be_raised_by_one(
         *unknown_password(plan_of(after(before), cluster(1, root_password_generation=desired)))
     ]
     assert [error.place for error in errors] == (["cluster etcd"] if refused else [])
+    assert errors == [Code("root-generation-skipped", former=desired - 1, number=desired)] * refused
 
 
 def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
@@ -41,4 +43,8 @@ def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
     previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
     assert [*conflicts.must_wait(plan_of(previous, cluster(1)))] == []
     (problem,) = conflicts.must_wait(plan_of(previous, cluster(1, root_password_generation=2)))
-    assert problem.text.startswith("user app cannot be removed in an update that changes root's")
+    assert problem == Code("operation-conflict", rule="access-with-password-change")
+    assert problem.text == (
+        "user app cannot be removed in an update that changes root's password, because their"
+        " removal needs the previous one"
+    )

@@ -20,6 +20,7 @@ from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID
 from tests.unit.helpers.plan.checking import having_seen
@@ -29,6 +30,7 @@ from tests.unit.helpers.plan.demotions import (
     PG,
     POSSIBLE,
     planned,
+    problems,
     said,
     scope,
     used,
@@ -102,8 +104,12 @@ def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
     return stack
 
 
+def refusals(stack):
+    return checked(stack, CheckStage.EDIT).refusals
+
+
 def refusal(stack):
-    return "\n".join(map(str, checked(stack, CheckStage.EDIT).refusals))
+    return "\n".join(map(str, refusals(stack)))
 
 
 def proven(stack):
@@ -126,7 +132,9 @@ def test_shown_servers_need_no_reset_and_no_check(before, after):
 @STEPS
 @pytest.mark.parametrize("second", [DOWN, running(settings=BEHIND)])
 def test_the_next_step_waits_for_each_server(before, after, second):
-    text = refusal(rotation(before, after, second=second))
+    stack = rotation(before, after, second=second)
+    assert Code("client-servers-not-ready") in refusals(stack)
+    text = refusal(stack)
     assert SECOND in text
     assert FIRST not in text
     assert "take back this edit and run `pulumi up`" in text
@@ -141,7 +149,9 @@ def test_a_pause_an_acceptance_or_a_half_done_step_only_warns(before, after):
         rotation(before, after, second=DOWN, has_begun=True),
     ):
         assert not refusal(stack)
-        assert SECOND in str(*early_edits.warnings(stack))
+        (warning,) = early_edits.warnings(stack)
+        assert warning == Code("client-servers-left-behind")
+        assert SECOND in warning.remedy
         assert not proven(stack)
 
 
@@ -161,7 +171,9 @@ def test_a_scope_without_hosts_keeps_its_guard():
     stack = rotation(SIGNED, REMOVED, served(), scope("other"), others=(COPIED,))
     assert not refusal(stack)
     assert proven(stack) == {"/pg/main/"}
-    assert "in scope other if" in said(stack)
+    (warning,) = problems(stack)
+    assert warning == Code("demotion-possible")
+    assert warning == Code("scopes-at-risk", names="other")
     assert "itself delivers the files of pg." in advice(stack)
 
 
@@ -246,19 +258,22 @@ def test_a_login_that_a_running_patroni_is_seen_to_use_does_not_end():
     ):
         stack = review(after, second=using(user), users=(former,))
         assert verdict(stack) == CERTAIN
-        assert f"Patroni on {SECOND} logs in as {user}" in said(stack)
+        assert Code("login-in-use-ends", server=SECOND, user=user) in problems(stack)
         assert "until it names no server" in said(stack)
         for second in (using("another"), using(user, is_running=False)):
             other = review(after, second=second, users=(former,))
-            assert f"Patroni on {SECOND} logs in as" not in said(other)
+            assert Code("login-in-use-ends") not in problems(other)
             assert verdict(other) == (POSSIBLE if user == "root" else CERTAIN)
 
 
 @pytest.mark.parametrize("second", [DOWN, running(has_loaded_login=False)])
 def test_a_former_user_stays_until_each_server_is_shown_to_do_without_it(second):
     users = (User("former", ("pg",)),)
-    text = refusal(review(hosted(), second=second, users=users))
-    assert "if it logs in as former" in text
+    stack = review(hosted(), second=second, users=users)
+    (found,) = refusals(stack)
+    assert found == Code("demotion-not-ruled-out")
+    assert found == Code("login-may-end", users="former")
+    text = str(found)
     assert SECOND in text
     assert FIRST not in text
     assert not refusal(review(hosted(users=users), second=second, users=users))
@@ -282,7 +297,7 @@ def test_a_pause_is_not_offered_for_scopes_that_the_keys_may_hide():
 
 def test_a_delivery_lifts_no_refusal_about_addresses():
     stack = review(with_all(hosted(), client_port=2389), second=running())
-    assert "none of the endpoints stays" in refusal(stack)
+    assert Code("all-endpoints-replaced") in refusals(stack)
     assert "restart patroni" in said(stack)
     assert not re.search(HAND_WORK, advice(stack))
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from etcd_component.plan import conflicts
 from etcd_component.shared.operations.operations import Operation
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import record_of, state_after
@@ -18,5 +19,5 @@ def test_no_user_is_removed_by_the_update_that_takes_the_destroy_back():
 
     with_user = replace(record, declared={**record.declared, "users": {"app": []}})
     (found,) = conflicts.must_wait(plan_of(with_user, model))
-    assert found.text.startswith("user app cannot be removed")
-    assert found.remedy.endswith("[rule: access-during-destroy]")
+    assert found == Code("operation-conflict", rule="access-during-destroy")
+    assert found == Code("operation-denied", names="user app", operation=Operation.REMOVE_ACCESS)

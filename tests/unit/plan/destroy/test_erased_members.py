@@ -20,6 +20,7 @@ from etcd_component.status.collect import desired
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
 from tests.unit.cli.inspections import on
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.running import declared, found
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import plan_of
@@ -64,6 +65,7 @@ def status(state):
 def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypatch, capsys):
     state = failed_at(model, *left)
     (error,) = refused(from_export(state), model, stage=CheckStage.PRECONDITION)
+    assert error == Code("destroy-erased-members")
     monkeypatch.setattr(destroy.backend, "export_state", lambda *_, **__: state)
     monkeypatch.setattr(destroy.scopes, "read", lambda _: destroy.scopes.ScopesReading())
     monkeypatch.setattr(destroy, "recover", lambda _: None)

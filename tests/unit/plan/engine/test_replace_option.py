@@ -10,6 +10,7 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.pulumi_arguments import to_replace
 from etcd_component.plan.engine import replace_option
 from etcd_component.state.last_update import LastUpdate, parse
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 
@@ -53,19 +54,51 @@ def state(*more: dict[str, Any]) -> LastUpdate:
 @pytest.mark.parametrize(
     ("pattern", "problem"),
     [
-        (f"{INSTANCE}etcd-1-node", "this would uninstall etcd-1 with its data"),
-        ("**etcd-2-node", "raise etcd_repair on its host"),
-        ("**monitor-1.2.3.4-node", "this would uninstall the monitor"),
-        ("**etcd-bootstrap", "this value is permanent"),
-        ("**::etcd-owner", "this value is permanent"),
-        (f"{CA}/privateKey:PrivateKey::etcd-ca", "with a new CA at once"),
-        ("**SelfSignedCert::etcd-ca", "rotate the CA in steps"),
-        ("**-member", "etcd-1, etcd-2, etcd-3: these members of cluster etcd would leave it"),
+        (f"{INSTANCE}etcd-1-node", Code("replacement-uninstalls-member", name="etcd-1")),
+        ("**etcd-2-node", Code("replacement-uninstalls-member", name="etcd-2")),
+        ("**monitor-1.2.3.4-node", Code("replacement-uninstalls-monitor")),
+        ("**etcd-bootstrap", Code("replacement-of-permanent-value")),
+        ("**::etcd-owner", Code("replacement-of-permanent-value")),
+        (f"{CA}/privateKey:PrivateKey::etcd-ca", Code("replacement-of-ca")),
+        ("**SelfSignedCert::etcd-ca", Code("replacement-of-ca")),
+        ("**-member", Code("replacement-of-several-members", cluster="etcd")),
     ],
 )
-def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: str) -> None:
+def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: Code) -> None:
     (error,) = replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
-    assert problem in str(error)
+    assert error == problem
+    assert error.remedy.steps
+
+
+WORDS = {
+    "**etcd-2-node": (
+        "--replace etcd-2-node: this would uninstall etcd-2 with its data, while it is a member of"
+        " the cluster; raise etcd_repair on its host to reinstall its files, or etcd_rejoin to have"
+        " it join again with the data of the others"
+    ),
+    "**monitor-1.2.3.4-node": (
+        "--replace monitor-1.2.3.4-node: this would uninstall the monitor and not install it again;"
+        " delete etcd_monitor, run `pulumi up`, then add it again"
+    ),
+    "**::etcd-owner": (
+        "--replace etcd-owner: this value is permanent: the nodes identify the stack or the cluster"
+        " by it; omit the option"
+    ),
+    "**SelfSignedCert::etcd-ca": (
+        "--replace etcd-ca: with a new CA at once, members and clients would reject each other's"
+        " certificates; omit the option; rotate the CA in steps: `etcd-cluster help certificates`"
+    ),
+    "**-member": (
+        "--replace of etcd-1, etcd-2, etcd-3: these members of cluster etcd would leave it at the"
+        " same time; replace one member per update"
+    ),
+}
+
+
+@pytest.mark.parametrize("pattern", WORDS)
+def test_the_words_of_each_refusal(pattern: str) -> None:
+    (error,) = replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
+    assert str(error) == WORDS[pattern]
 
 
 @pytest.mark.parametrize(

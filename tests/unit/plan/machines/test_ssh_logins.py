@@ -11,6 +11,7 @@ from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
 from etcd_component.ssh.failures import Kind, failure
 from etcd_component.ssh.probe import Answer
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
@@ -21,25 +22,29 @@ MODEL = cluster(1)
 (INSTANCE,) = MODEL.instances
 
 
-def message(stage, **seen):
+def problem_of(stage, **seen):
     plan = checked(having_seen(in_run(stack_plan_of(None, MODEL), is_preview=True), **seen), stage)
     (problem,) = (*plan.refusals, *plan.warnings)
-    return str(problem)
+    return problem
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_a_warning_about_a_machine_hides_a_secret_that_it_printed(is_new):
+@pytest.mark.parametrize(
+    ("is_new", "code"), [(True, "machine-not-ready"), (False, "machine-not-checked")]
+)
+def test_a_warning_about_a_machine_hides_a_secret_that_it_printed(is_new, code):
     node = replace(INSTANCE.node, resource_ids=frozenset({"vm"}))
     answers = {
         HostingMachine("etcd-1", node, INSTANCE, is_new): Answer(node.login, problem=PRINTED)
     }
-    assert "(+ export PGPASSWORD<hidden>)" in message(CheckStage.MACHINES, machines=answers)
+    found = problem_of(CheckStage.MACHINES, machines=answers)
+    assert found == Code(code, why="+ export PGPASSWORD<hidden>")
+    assert "(+ export PGPASSWORD<hidden>)" in found.text
 
 
 @pytest.mark.parametrize("kind", [Kind.SUDO, Kind.DENIED])
 def test_a_refused_login_hides_a_secret_and_keeps_its_remedy(kind):
     failed = failure(PRINTED, by_hand(Action.OTHER, "mend it"), kind)
-    text = message(CheckStage.LOGINS, refused_logins={"etcd-1": failed})
+    text = str(problem_of(CheckStage.LOGINS, refused_logins={"etcd-1": failed}))
     assert "hunter2" not in text
     assert text.endswith("mend it")
 
@@ -58,4 +63,10 @@ def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypat
         for plan in stack.clusters
     )
     outdated = outdated_logins.of_leaving_members(replace(stack, clusters=plans))
-    assert "etcd-2 and other-2 on " in message(CheckStage.UNDO_DESTROY, outdated_logins=outdated)
+    found = problem_of(CheckStage.UNDO_DESTROY, outdated_logins=outdated)
+    assert found == Code("recorded-login-fails", names="etcd-2 and other-2")
+    assert found.text == (
+        "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
+        " deleted:\n  etcd-2 and other-2 on admin@10.10.10.10, port 22: Permission denied\nThe"
+        " state needs today's login"
+    )

@@ -1,6 +1,5 @@
 """An update with a higher quota goes on without a machine that is down, if the quorum allows."""
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -10,6 +9,7 @@ from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.plan.types import names_of
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.full_cluster import HIGH, LOW, RAISED, marked, members
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -39,7 +39,13 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
         "etcd-4",
         "etcd-5",
     ]
-    assert "leaves out etcd-2" in next(unreachable.skipped_members(plan_of(previous, model))).text
+    (warning,) = unreachable.skipped_members(plan_of(previous, model))
+    assert warning == Code("absent-members-skipped", names="etcd-2")
+    assert warning.text == (
+        "this update leaves out etcd-2, because a higher etcd_quota or the removal of a client must"
+        " not wait for a machine without a working login or disk; `etcd-cluster status` shows the"
+        " cause"
+    )
 
 
 def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
@@ -55,7 +61,13 @@ def test_no_other_restart_leaves_a_machine_out(previous):
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
     plan = having_seen(stack_plan_of(previous, RAISED), beside_absent={"etcd": members(2, 3)})
     (refusal,) = checked(plan, CheckStage.ABSENT).refusals
-    assert re.search(r"(?s)etcd-2 does not answer.*start.*etcd_lost", str(refusal))
+    assert refusal == Code("quota-restart-without-spare-voter")
+    assert str(refusal) == (
+        "cluster etcd: no member can restart with a higher etcd_quota while a voter is down, and"
+        " the quorum needs all others (etcd-2 does not answer: timeout); start the members that are"
+        " down; or if a machine is gone for good, set etcd_lost: true on it and run `pulumi up`"
+        " [rule: no-voter-to-spare]"
+    )
 
 
 def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):

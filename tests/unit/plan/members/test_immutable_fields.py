@@ -11,6 +11,7 @@ from etcd_component.plan.members.immutable_fields import refusal
 from etcd_component.plan.members.removals import unsafe
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import UNAVAILABLE
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.state.exported import export
@@ -27,8 +28,11 @@ def with_first(model: Cluster, **changes: object) -> Cluster:
 @pytest.mark.parametrize(
     ("origin", "reason"),
     [
-        (["10.10.10.99", "/data/etcd", "voter"], "cannot be moved to 10.10.10.10 while"),
-        (["10.10.10.10", "/data/other", "voter"], "has its data in /data/other"),
+        (
+            ["10.10.10.99", "/data/etcd", "voter"],
+            Code("move-without-state", former="10.10.10.99", address="10.10.10.10"),
+        ),
+        (["10.10.10.10", "/data/other", "voter"], Code("data-dir-changed", data_dir="/data/other")),
         (ORIGIN, None),
         (["10.10.10.10", "/data/etcd", "learner"], None),
         ([], None),
@@ -36,15 +40,31 @@ def with_first(model: Cluster, **changes: object) -> Cluster:
     ],
 )
 def test_a_member_cannot_change_its_address_or_data_directory(
-    origin: list[str] | None, reason: str | None
+    origin: list[str] | None, reason: Code | None
 ) -> None:
-    error = refusal(cluster(1).instances[0], origin)
-    assert error is None if reason is None else reason in str(error)
+    assert refusal(cluster(1).instances[0], origin) == reason
+
+
+def test_the_words_of_each_refusal() -> None:
+    learner = dataclasses.replace(cluster(1).instances[0], learner=True)
+    origins = (["10.10.10.99", *ORIGIN[1:]], [ORIGIN[0], "/data/other", "voter"], ORIGIN)
+    moved, other_directory, demoted = (refusal(learner, each).text for each in origins)
+    assert moved == (
+        "according to its record, etcd-1 is a member on 10.10.10.99 and cannot be moved to"
+        " 10.10.10.10 while the state is unknown, or has it as lost"
+    )
+    assert other_directory == (
+        "according to the state, etcd-1 has its data in /data/other, and etcd_data cannot move it"
+        " to /data/etcd"
+    )
+    assert demoted == (
+        "according to the state, etcd-1 is a voter, and etcd cannot demote a voter to a learner"
+    )
 
 
 def test_a_voter_cannot_become_a_learner() -> None:
     learner = dataclasses.replace(cluster(1).instances[0], learner=True)
-    assert "cannot demote a voter" in str(refusal(learner, ORIGIN))
+    assert refusal(learner, ORIGIN) == Code("voter-made-learner", name="etcd-1")
     assert refusal(learner, [*ORIGIN[:2], "learner"]) is None
 
 

@@ -18,6 +18,7 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import is_revealed
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting, with_all, with_instance
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER
 from tests.unit.helpers.plan.checking import having_seen, in_run
@@ -27,12 +28,14 @@ from tests.unit.helpers.plan.demotions import (
     POSSIBLE,
     client,
     planned,
+    problems,
     said,
     scope,
     used,
     verdict,
 )
 from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.plan.problems import advice_of
 from tests.unit.helpers.state.exported import with_client_certificates
 from tests.unit.helpers.state.half_done import exported, interrupted_exports
 from tests.unit.helpers.state.states import NEW, after_update_to
@@ -51,12 +54,13 @@ def test_preview_and_update_refuse_and_warn_alike(is_preview):
     assert str(refusal).endswith('set etcd_accept_demotion: ["main"]')
     assert in_argument_terms(str(refusal)).endswith('set `accept_demotion=["main"]`')
     slow = in_run(planned(used(), used(election_timeout=15000)), is_preview=is_preview)
-    assert "demotes its primary" in checked(slow, CheckStage.ADVICE).warnings[-1].text
+    assert checked(slow, CheckStage.ADVICE).warnings[-1] == Code("demotion-possible")
 
 
 def test_a_paused_scope_passes_with_the_steps_before_resume():
     stack = planned(used(), ROTATED, scope(paused=True))
     assert verdict(stack) == POSSIBLE
+    assert problems(stack) == [Code("demotion-after-pause")]
     assert all(word in said(stack) for word in ("reload patroni", "resume"))
 
 
@@ -74,8 +78,10 @@ def test_only_the_named_scopes_are_accepted():
     accepting = setting(accept_demotion=("main",))(NEW_PORT)
     assert verdict(planned(used(), accepting)) == POSSIBLE
     (refusal,) = demotions.certain(planned(used(), accepting, scope(), scope("a"), scope("b")))
-    assert "in scopes a and b," in refusal.text
-    assert '["main", "a", "b"]' in refusal.remedy
+    assert refusal == Code("demotion-certain")
+    assert refusal == Code("scopes-at-risk", noun="scopes", names="a and b")
+    setting_for_all = 'etcd_accept_demotion: ["main", "a", "b"]'
+    assert Code("accept-demotion", setting=setting_for_all) in advice_of(refusal)
 
 
 @pytest.mark.parametrize(
@@ -101,14 +107,14 @@ def test_unreadable_keys_are_named_and_refuse_nothing():
         having_seen(planned(used(), ROTATED), patroni=seen), CheckStage.EDIT, CheckStage.ADVICE
     )
     assert not stack.refusals
-    assert stack.warnings[-1].text.endswith("Patroni's keys: no answer")
+    assert stack.warnings[-1].text == "this edit was not checked against Patroni's keys: no answer"
 
 
 @pytest.mark.parametrize("state", [NEW, None])
 def test_without_keys_an_election_is_compared_with_the_default_times(state):
     state = state or after_update_to(used())
     (warning,) = demotions.unjudged(stack_plan_of(state, used(election_timeout=15000)))
-    assert "demotes its primary" in warning.text
+    assert warning == Code("demotion-with-default-times")
     assert not [*demotions.unjudged(stack_plan_of(state, used(election_timeout=2000)))]
 
 
@@ -175,8 +181,13 @@ def test_a_half_done_update_can_be_finished_or_reverted(before, after, seen):
 
 def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():
     state = dict(half_done(used(), NEW_PORT))["after etcd-1-rollout"]
-    assert "none of the endpoints stays" in said(planned(used(), NEW_PORT, previous=state))
-    assert "if it has only the endpoints" in said(planned(used(), used(), previous=state))
+    assert Code("all-endpoints-replaced") in problems(planned(used(), NEW_PORT, previous=state))
+    (reverted,) = problems(planned(used(), used(), previous=state))
+    assert reverted == Code("reverted-endpoints-may-be-in-use")
+    assert reverted.text == (
+        "Patroni demotes its primary in scope main if it has only the endpoints of the half-done"
+        " update"
+    )
 
 
 @pytest.mark.parametrize("after", [ROTATED, READ_ONLY, NEW_PORT, used(clients=())])
@@ -198,7 +209,7 @@ def test_a_cluster_with_a_live_scope_is_not_deleted(model, seen, is_refused):
     stack = stack_plan_of(after_update_to(model))
     stack = having_seen(stack, patroni={"etcd": PatroniView(ScopesReading((seen,)))})
     for stage in (CheckStage.EDIT, CheckStage.DROPPED):
-        assert bool(checked(stack, stage).refusals) == is_refused
+        assert [*checked(stack, stage).refusals] == [Code("deletion-demotes-primary")] * is_refused
 
 
 def test_a_retained_cluster_keeps_running_and_may_be_dropped():
@@ -228,19 +239,22 @@ def test_keys_are_read_only_where_they_can_matter(monkeypatch):
 def test_a_silent_leader_must_show_the_pause_too():
     servers = Server("db1", lease_age=15), Server("db2", is_paused=True)
     stack = planned(used(), ROTATED, scope(paused=True, servers=servers))
-    assert "The pause has not reached db1 yet" in said(stack)
+    assert Code("pause-not-on-all-members", names="db1") in advice_of(*problems(stack))
 
 
 def test_a_warning_counts_many_scopes_and_a_refusal_can_accept_them_all():
     many = [scope(f"s{number}") for number in range(100)]
-    assert "s7 and 92 more if" in said(planned(used(), used(election_timeout=15000), *many))
+    (warning,) = problems(planned(used(), used(election_timeout=15000), *many))
+    assert warning == Code("demotion-possible")
+    assert warning == Code("scopes-at-risk", names="s0, s1, s2, s3, s4, s5, s6, s7 and 92 more")
     assert said(planned(used(), NEW_PORT, *many)).count("s99") == 1
 
 
 @pytest.mark.parametrize("name", ["{a}", 'a"b', "a\\b", "no", "größe"])
 def test_the_advised_entry_accepts_a_scope_with_an_odd_name(name):
-    line = said(planned(used(), NEW_PORT, scope(name))).rpartition(" set ")[2]
-    assert yaml.safe_load(line) == {"etcd_accept_demotion": [name]}
+    *_, last = advice_of(*problems(planned(used(), NEW_PORT, scope(name))))
+    assert last == Code("accept-demotion")
+    assert yaml.safe_load(str.__str__(last.values["setting"])) == {"etcd_accept_demotion": [name]}
 
 
 def test_a_half_done_restart_does_not_excuse_another_configured_password():

@@ -6,6 +6,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import connection_resets
 from etcd_component.shared.patroni.scope import ScopesReading
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.demotions import CERTAIN, client, planned, scope, used, verdict
@@ -13,28 +14,34 @@ from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.states import after_update_to
 
-DOUBTS = [({"skipped": ("/app/",)}, "below /app/"), ({"is_stale": True}, "no quorum")]
+SKIPPED, STALE = {"skipped": ("/app/",)}, {"is_stale": True}
 
 
 @pytest.mark.parametrize("before", [used(), cluster(3)])
-@pytest.mark.parametrize(("reading", "reason"), DOUBTS)
-def test_a_doubtful_reading_is_named_and_keeps_the_general_warning(before, reading, reason):
+@pytest.mark.parametrize(
+    ("reading", "code"), [(SKIPPED, "patroni-keys-partly-read"), (STALE, "patroni-keys-unread")]
+)
+def test_a_doubtful_reading_is_named_and_keeps_the_general_warning(before, reading, code):
     stack = planned(before, with_all(before, client_port=2389), scope(paused=True), **reading)
     assert not demotions.is_judged(stack, *stack.clusters)
     (warning,) = demotions.unjudged(stack)
-    assert warning.text.endswith(reason)
+    assert warning == Code(code, doubt=ScopesReading(**reading).doubt)
 
 
 def test_a_scope_that_was_found_is_guarded_after_a_skip():
     assert verdict(planned(used(), client(password_generation=2), skipped=("/app/",))) == CERTAIN
 
 
-@pytest.mark.parametrize(("reading", "reason"), [*DOUBTS, ({"error": "timeout"}, "timeout")])
+@pytest.mark.parametrize(
+    ("reading", "reason"),
+    [(SKIPPED, "below /app/"), (STALE, "no quorum"), ({"error": "timeout"}, "timeout")],
+)
 def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))
     seen = {"etcd": PatroniView(ScopesReading(**reading))}
     (problem,) = demotions.by_deletion(having_seen(stack, patroni=seen))
     assert problem.is_warning
+    assert problem == Code("deletion-may-demote-primary")
     assert problem.text.endswith(reason)
 
 

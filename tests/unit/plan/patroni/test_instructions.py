@@ -11,6 +11,7 @@ from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.trust_change.outcomes import StopError
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.demotions import (
@@ -19,6 +20,7 @@ from tests.unit.helpers.plan.demotions import (
     PG,
     client,
     planned,
+    problems,
     said,
     scope,
     used,
@@ -44,8 +46,12 @@ def noticed(stack, seen=None):
 def test_a_citus_client_cannot_be_narrowed_to_its_group(groups):
     stack = planned(used(), used(clients=(with_prefix("/pg/main/0/"),)), *groups)
     assert verdict(stack) == CERTAIN
-    assert "scope" + ("s main/0 and" if groups[1:] else " main/0,") in said(stack)
-    assert "it needs the prefix /pg/main/, but pg has /pg/main/0/" in said(stack)
+    noun, names = ("scopes", "main/0 and main/1") if groups[1:] else ("scope", "main/0")
+    (found,) = problems(stack)
+    assert found == Code("scopes-at-risk", noun=noun, names=names)
+    assert found == Code(
+        "scope-prefix-not-granted", needed="/pg/main/", granted="pg has /pg/main/0/"
+    )
 
 
 def test_a_narrow_second_client_does_not_save_the_coordinator():
@@ -57,7 +63,12 @@ def test_a_narrow_second_client_does_not_save_the_coordinator():
 
 def test_a_worker_that_already_has_a_narrow_client_stays_guarded():
     both = used(clients=(PG, with_prefix("/pg/main/1/", "worker")))
-    assert "scope main/1 if it logs in as worker" in said(planned(both, used(), *GROUPS))
+    found = problems(planned(both, used(), *GROUPS))
+    (warning,) = (each for each in found if each == Code("login-may-end", users="worker"))
+    assert warning.text == (
+        "Patroni demotes its primary in scope main/1 if it logs in as worker, because user worker"
+        " is removed"
+    )
 
 
 def test_each_citus_group_is_paused():

@@ -9,6 +9,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.demotions import grown, of_members, scope
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -26,7 +27,11 @@ def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG):
         patroni={"etcd": PatroniView(reading)},
         endpoints={"etcd": seen},
     )
-    return "\n".join(map(str, known_members.announced(stack)))
+    return [*known_members.announced(stack)]
+
+
+def waits(**values):
+    return Code("departure-waits", **values)
 
 
 def with_first(model, **fields):
@@ -46,12 +51,23 @@ EDITS = {
 @pytest.mark.parametrize("change", EDITS)
 def test_the_only_known_member_stays_until_another_is_old_enough(change):
     after = EDITS[change]
-    assert f"the {change} of etcd-1 waits 300 s, because Patroni in scope main" in announced(after)
-    assert announced(after).count(" s, because") == 1
-    assert "waits 1 s" in announced(after, third=replace(YOUNG, age=329))
+    assert announced(after) == [waits(subject=f"the {change} of etcd-1", seconds=300)]
+    assert announced(after) == [Code("patroni-in-scopes", names="main")]
+    assert waits(seconds=1) in announced(after, third=replace(YOUNG, age=329))
     assert not announced(after, third=replace(YOUNG, age=330))
     assert not announced(after, founders=3)
     assert not announced(after, reading=ScopesReading())
+
+
+def test_the_words_of_a_wait_and_of_a_cure_without_one():
+    reason = (
+        "Patroni in scope main may not know etcd-2 and etcd-3 yet. It takes up to 330 s to learn of"
+        " a member (10 x ttl, at least 300 s, plus three cycles), and without one it loses its"
+        " primary"
+    )
+    (wait,), (cure,) = announced(WITHOUT_FIRST), announced(with_first(THREE, lost=True))
+    assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}"
+    assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that"
 
 
 @pytest.mark.parametrize("after", [THREE, of_members(1, 2), of_members(1, 2, 3, 4)])
@@ -60,14 +76,14 @@ def test_nothing_waits_while_the_known_member_serves(after):
 
 
 def test_members_that_join_in_the_same_update_need_the_whole_time():
-    assert "waits 330 s" in announced(of_members(4, 5, 6), founders=3)
+    assert waits(seconds=330) in announced(of_members(4, 5, 6), founders=3)
 
 
 def test_a_founder_counts_only_if_it_serves_at_its_first_endpoint():
     assert not announced(WITHOUT_FIRST, founders=2)
-    assert "waits" in announced(WITHOUT_FIRST, founders=2, second=replace(YOUNG, has_changed=True))
+    assert waits() in announced(WITHOUT_FIRST, founders=2, second=replace(YOUNG, has_changed=True))
     alone = replace(YOUNG, serving=("etcd-1", "etcd-3"))
-    assert "waits" in announced(WITHOUT_FIRST, founders=2, second=None, third=alone)
+    assert waits() in announced(WITHOUT_FIRST, founders=2, second=None, third=alone)
 
 
 def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
@@ -90,28 +106,31 @@ def test_the_survivor_of_a_restore_waits_for_new_members_with_the_names_of_found
 
 def test_a_learner_counts_only_once_it_is_promoted():
     old = replace(YOUNG, age=999)
-    assert "waits" in announced(with_first(WITHOUT_FIRST, learner=True), second=old)
+    assert waits() in announced(with_first(WITHOUT_FIRST, learner=True), second=old)
     assert not announced(WITHOUT_FIRST, second=old)
 
 
 @pytest.mark.parametrize(
-    ("reading", "words"),
+    ("reading", "seconds", "who"),
     [
         (
             ScopesReading((scope(), scope("slow", ttl=60))),
-            "600 s, because Patroni in scopes main and",
+            600,
+            Code("patroni-in-scopes", noun="scopes", names="main and slow"),
         ),
-        (ScopesReading((scope(ttl=20, loop_wait=2),)), "waits 276 s"),
-        (ScopesReading((scope(paused=True),)), "waits 300 s"),
-        (ScopesReading(error="no answer"), "300 s, because Patroni, whose keys could not be read,"),
+        (ScopesReading((scope(ttl=20, loop_wait=2),)), 276, Code("patroni-in-scopes")),
+        (ScopesReading((scope(paused=True),)), 300, Code("patroni-in-scopes")),
+        (ScopesReading(error="no answer"), 300, Code("patroni-in-unread-scopes")),
     ],
 )
-def test_the_slowest_scope_decides(reading, words):
-    assert words in announced(WITHOUT_FIRST, reading=reading)
+def test_the_slowest_scope_decides(reading, seconds, who):
+    (found,) = announced(WITHOUT_FIRST, reading=reading)
+    assert found == waits(seconds=seconds)
+    assert found == who
 
 
 def test_nodes_that_do_not_answer_count_as_new():
-    assert "waits 330 s" in announced(WITHOUT_FIRST, second=None, third=None)
+    assert waits(seconds=330) in announced(WITHOUT_FIRST, second=None, third=None)
 
 
 def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected():
@@ -131,22 +150,22 @@ def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected()
     ],
 )
 def test_a_cure_goes_ahead_with_a_warning(after, serving):
-    text = announced(after, second=replace(YOUNG, serving=serving), third=None)
-    assert "so the update does not wait" in text
-    assert " waits " not in text
+    found = announced(after, second=replace(YOUNG, serving=serving), third=None)
+    assert Code("departure-without-wait") in found
+    assert waits() not in found
 
 
 def test_a_full_database_hurries_a_restart_but_no_removal():
     full = replace(YOUNG, is_full=True)
-    assert "does not wait" in announced(EDITS["restart"], second=full)
-    assert "waits 300 s" in announced(WITHOUT_FIRST, second=full)
+    assert Code("departure-without-wait") in announced(EDITS["restart"], second=full)
+    assert waits(seconds=300) in announced(WITHOUT_FIRST, second=full)
 
 
 def test_a_higher_quota_hurries_a_new_address_only_if_the_database_is_full():
     both = with_first(of_members(1, 2, 3, **MORE_QUOTA), node=node("10.10.10.99"))
-    assert "the change of the endpoint of etcd-1 waits" in announced(both)
-    assert " waits " not in announced(both, second=replace(YOUNG, is_full=True))
+    assert waits(subject="the change of the endpoint of etcd-1") in announced(both)
+    assert waits() not in announced(both, second=replace(YOUNG, is_full=True))
 
 
 def test_a_removal_still_waits_after_a_cure_in_the_same_update():
-    assert "the removal of etcd-1 waits" in announced(of_members(2, 3, **MORE_QUOTA))
+    assert waits(subject="the removal of etcd-1") in announced(of_members(2, 3, **MORE_QUOTA))

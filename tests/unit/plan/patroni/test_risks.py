@@ -9,6 +9,7 @@ from etcd_component.advice import clients as table
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model import Backup, Permission, Role, User
 from etcd_component.model.adoption import Adoption
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all, with_instance
 from tests.unit.helpers.pki.external_cas import VALID
 from tests.unit.helpers.plan.demotions import (
@@ -19,6 +20,7 @@ from tests.unit.helpers.plan.demotions import (
     SECOND,
     client,
     planned,
+    problems,
     said,
     scope,
     used,
@@ -157,7 +159,7 @@ def test_an_edit_has_its_verdict(name):
     expected, *edit = EDITS[name]
     stack = planned(*edit)
     assert verdict(stack) == expected, said(stack)
-    assert ("demotes its primary in scope main" in said(stack)) == (expected != HARMLESS)
+    assert (Code("scopes-at-risk", names="main") in problems(stack)) == (expected != HARMLESS)
 
 
 def test_every_row_is_classified():
@@ -220,6 +222,19 @@ def test_an_adoption_is_refused_only_if_its_upgrade_outdates_patroni(expected, f
 )
 def test_a_message_has_the_remedy(name, words):
     assert words in said(planned(*EDITS[name][1:]))
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [
+        ("port", ", because none of the endpoints stays"),
+        ("generated password", ", because the password of pg changes"),
+        ("former CA", " if it still has a certificate of the CA that is removed"),
+    ],
+)
+def test_a_message_has_the_reason(name, words):
+    (found,) = problems(planned(*EDITS[name][1:]))
+    assert found.text == f"Patroni demotes its primary in scope main{words}"
 
 
 def test_the_check_names_the_ca_as_openssl_does():

@@ -13,6 +13,7 @@ from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
 from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, Resource, parse
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.pki.client_certificates import (
     current,
     declared,
@@ -157,7 +158,11 @@ def test_the_serial_numbers_cannot_be_replaced():
     urn = f"urn:pulumi:s::p::{resource_types.CLIENT}${kind}::etcd:tool:serials-1"
     previous = LastUpdate(resources=(Resource(urn, kind, tainted=False),))
     (error,) = replace_option.unsafe(in_run(stack_plan_of(previous), replaced=[urn]))
-    assert "could not revoke them" in str(error)
+    assert error == Code("replacement-forgets-certificates")
+    assert (
+        error.text
+        == "the stack would forget certificates of this client, and could not revoke them"
+    )
 
 
 @pytest.mark.parametrize("is_other", [True, False])

@@ -14,9 +14,11 @@ from etcd_component.plan.pki import ca_rotation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, PkiRecord
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.pki.cert_logins import ON, ROTATION, errors, exported
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.plan.problems import advice_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.half_done import interrupted
 
@@ -92,13 +94,16 @@ def test_each_edit_is_safe_or_gets_a_way_that_is(first, second, stage):
             assert problems(record, each) == []
             assert stay_connected(nodes, after(each)), (edit, each)
             record = nodes = after(each)
-        if not (found and "keep these settings" in found[0].remedy):
+        if Code("rotation-already-done") not in advice_of(*found):
             assert record.pki == after(edit).pki
 
 
 def test_reverting_the_second_step_takes_two_updates():
     (found,) = problems(half(after(ROTATION[1]), ROTATION[2]), {})
-    assert "CA 2 would no longer be trusted" in found.text
+    assert found.text == (
+        "CA 2 would no longer be trusted (etcd_ca_trusted), but after an unfinished update, members"
+        " or clients may have its certificates"
+    )
     assert found.remedy == (
         "set etcd_ca_trusted: [1, 2] and etcd_ca_signing: 1, and run `pulumi up`; give all clients"
         " their files; then repeat this edit, without etcd_ca_trusted and etcd_ca_signing, and run"
@@ -107,9 +112,17 @@ def test_reverting_the_second_step_takes_two_updates():
     assert "`ca_trusted=[1, 2]`" in in_argument_terms(found.remedy)
 
 
+def test_lines_that_are_deleted_after_a_rotation_are_to_be_kept():
+    (found,) = problems(after(ROTATION[3]), {})
+    assert found.remedy == (
+        "set etcd_ca_trusted: [2] and etcd_ca_signing: 2, and run `pulumi up`. CA 1 no longer"
+        " exists, so keep these settings"
+    )
+
+
 def test_a_certificate_that_only_a_node_still_has_keeps_its_ca():
     record = half(half(after(ROTATION[1]), ROTATION[2]), ROTATION[1], is_recorded=False)
-    assert "CA 2 would no longer be trusted" in problems(record, {})[0].text
+    assert problems(record, {})[0] == Code("removed-ca-still-in-use", dropped="2")
 
 
 @pytest.mark.parametrize("left", [{}, {"cert_logins": True}])

@@ -4,10 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.advice.remedy import Edit
 from etcd_component.model import Restore
 from etcd_component.plan.restore import fencing
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.state.last_update import RecordedCommand
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -38,7 +40,11 @@ def returning(previous, model, restored):
 
 def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):
     (error,) = returning(previous, declared({"rejoin": 1}, {}, {}), 1)
-    assert "set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (" in str(error)
+    assert error == Code("return-after-missed-restore", names="etcd-1 and etcd-2", number=1)
+    assert error.remedy == (
+        "to rejoin with the restored data, set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (a copy"
+        " of the former data is kept); or put etcd_lost: true back"
+    )
     assert not list(returning(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
     assert not list(returning(previous, declared({}, {}, {}), 0))
 
@@ -61,7 +67,7 @@ def test_the_operator_is_told_which_machines_to_fence(previous):
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):
     model = declared({}, {}, {"lost": True})
     (error,) = returning(previous, model, 1)
-    assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
+    assert error.remedy.steps == (Edit("etcd_restore", {"from": "etcd-1", "number": 2}),)
     assert "etcd_rejoin" not in str(error)
     plan = plan_of(replace(record_of(previous), restored=1), model)
     assert [each.name for each in plan.fencing.returning] == [
