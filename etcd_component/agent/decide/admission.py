@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.codes import Coded
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.verdict import Refuse
@@ -36,7 +36,8 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
         if seen.rejoin_is_requested:
             return Admission.REMOVE_FORMER
         return Refuse(
-            Text(
+            Coded(
+                "member-data-lost",
                 "{name} has lost its data: {data} is empty, but it is member {id} of the cluster."
                 " {etcd_repair} cannot restore it. If a disk is not mounted, mount it. A member is"
                 " never removed automatically: set {etcd_rejoin} on this {host} to {number} and"
@@ -56,7 +57,8 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
     is_wanted = seen.is_new or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
         return Refuse(
-            Text(
+            Coded(
+                "repair-of-non-member",
                 "{name} is not a member of cluster {cluster} (any more), and {data} has no data."
                 " {etcd_repair} does not join members: set {etcd_rejoin} on this {host} to 1 and"
                 " run `pulumi up` again. No changes were made",
@@ -87,7 +89,8 @@ def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Re
         return RoleChange.NONE if role == VOTER else RoleChange.PROMOTE
     if role == VOTER:
         return Refuse(
-            Text(
+            Coded(
+                "voter-demotion",
                 "{name} is a voter, and etcd cannot demote a voter to a learner; no changes were"
                 " made. Delete {etcd_learner} from its {host}. To replace it by a learner, delete"
                 " its {line}, run `pulumi up`, then add it with a new {etcd_seq}",
@@ -132,7 +135,10 @@ def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[
     without it. `healthy` is the number of the other healthy voters.
     """
     if voters < 1:
-        return "the member list of the others cannot be read; no changes were made"
+        return Coded(
+            "rejoin-without-member-list",
+            "the member list of the others cannot be read; no changes were made",
+        )
     if may_remove(voters, healthy):
         return ""
     if voters <= 2:  # noqa: PLR2004
@@ -143,9 +149,16 @@ def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[
             " snapshot into a new cluster"
         )
     unhealthy = f" (unhealthy: {' '.join(absent)})" if absent else ""
-    return (
-        f"{name} cannot be removed and rejoined: {quorum(voters)} of {voters} voters must be"
-        f" healthy without it, but {healthy} are{unhealthy}. {fix}. No changes were made"
+    return Coded(
+        "rejoin-without-quorum",
+        "{name} cannot be removed and rejoined: {quorum} of {voters} voters must be healthy"
+        " without it, but {healthy} are{unhealthy}. {fix}. No changes were made",
+        name=name,
+        quorum=quorum(voters),
+        voters=voters,
+        healthy=healthy,
+        unhealthy=unhealthy,
+        fix=fix,
     )
 
 
@@ -157,12 +170,23 @@ def writes_only_here(
     `highest` and `theirs` are raft indexes; the clusters are IDs, empty if unknown.
     """
     if own_cluster and own_cluster != their_cluster:
-        return f"it belongs to another cluster ({own_cluster}; the others are in {their_cluster})"
+        return Coded(
+            "kept-data-of-another-cluster",
+            "it belongs to another cluster ({own_cluster}; the others are in {their_cluster})",
+            own_cluster=own_cluster,
+            their_cluster=their_cluster,
+        )
     if highest > theirs:
-        return f"it has entries up to {highest}, the others only up to {theirs}"
+        return Coded(
+            "kept-data-ahead",
+            "it has entries up to {highest}, the others only up to {theirs}",
+            highest=highest,
+            theirs=theirs,
+        )
     if "conflict with committed" in crash:
-        return (
+        return Coded(
+            "kept-data-conflicts",
             "its entries differ from those of the others, which may have been reset to an older"
-            " copy"
+            " copy",
         )
     return ""

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import MachineFinding
@@ -66,8 +67,12 @@ def authorization(
     if may_finish and not held.name:
         return Proceed()
     return LeaveAlone(
-        f"{instance or held.cluster} is not on this machine, which {held.described(owner)}. Nothing"
-        " was removed"
+        Coded(
+            "instance-not-here",
+            "{instance} is not on this machine, which {described}. Nothing was removed",
+            instance=instance or held.cluster,
+            described=held.described(owner),
+        )
     )
 
 
@@ -96,7 +101,8 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
         fix = by_hand(
             Action.DECIDE, Text("restore {etcd_seq} on its {host}, or correct the {host}'s address")
         )
-    return Text(
+    return Coded(
+        "wrong-instance",
         "this machine {described}, not {instance}; no changes were made. Fix: {fix}",
         described=held.described(owner),
         instance=instance or "one of this stack",
@@ -139,7 +145,11 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
     troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
     if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
         return MachineFinding(
-            f"{held.name} belongs to another stack (or the state of this one was lost)",
+            Coded(
+                ruling.rule,
+                "{name} belongs to another stack (or the state of this one was lost)",
+                name=held.name,
+            ),
             ruling.named(
                 Remedy(
                     "{adopt}; to delete that instance for good, run {removal} here",
@@ -162,7 +172,13 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
         fix += (
             f". If the cluster has removed it for good, run {removal} here, then `pulumi up` again"
         )
-    problem = f"this machine holds {held.name} of cluster {held.cluster}, not {name}"
+    problem = Coded(
+        "machine-occupied",
+        "this machine holds {occupant} of cluster {cluster}, not {name}",
+        occupant=held.name,
+        cluster=held.cluster,
+        name=name,
+    )
     return MachineFinding(problem, fix)
 
 
@@ -177,7 +193,12 @@ def port_conflicts(
     """The ports that the instance `other` has already claimed."""
     return [
         MachineFinding(
-            f"the port {port} is claimed by {other} on this machine",
+            Coded(
+                "port-claimed",
+                "the port {port} is claimed by {other} on this machine",
+                port=port,
+                other=other,
+            ),
             by_hand(Action.OTHER, Text("choose another port in the {inventory}")),
         )
         for port in claimed
@@ -189,7 +210,13 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[M
     """The same for its data directory. If its claim does not record one, none conflicts."""
     if claimed and overlap(real, claimed):
         yield MachineFinding(
-            f"the data directory of {other} is {claimed}, which cannot be shared with {data}",
+            Coded(
+                "data-directory-shared",
+                "the data directory of {other} is {claimed}, which cannot be shared with {data}",
+                other=other,
+                claimed=claimed,
+                data=data,
+            ),
             another_directory(),
         )
 
@@ -203,7 +230,11 @@ def foreign_data(
     """The finding for a data directory with files that are not this instance's."""
     if not has_member or not record.get("name"):
         return MachineFinding(
-            f"{real} is not empty and does not belong to this instance",
+            Coded(
+                "data-directory-not-empty",
+                "{directory} is not empty and does not belong to this instance",
+                directory=real,
+            ),
             by_hand(
                 Action.DECIDE,
                 "inspect it, then move its contents away, or " + another_directory(),
@@ -215,6 +246,11 @@ def foreign_data(
     if record.get("left"):
         whose += ", which has left the cluster"
     return MachineFinding(
-        f"{real} holds the data of {whose}",
+        Coded(
+            "data-of-another-instance",
+            "{directory} holds the data of {whose}",
+            directory=real,
+            whose=whose,
+        ),
         by_hand(Action.OTHER, "move it away, or " + another_directory()),
     )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 
@@ -30,7 +30,8 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
     if not (seen.is_member and seen.safeguard):
         return Proceed()
     return Refuse(
-        Text(
+        Coded(
+            "safeguard-set",
             "{name} is protected by {etcd_safeguard}. Nothing was removed. Set it to false and run"
             " `pulumi up` first, with {name} in the {inventory} and without protect=True; if no"
             " stack manages this machine any more, run `rm {file}` on it",
@@ -44,7 +45,8 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
     """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
     if (seen.is_member or seen.is_listed) and seen.is_in_use and not confirmed:
         return Refuse(
-            Text(
+            Coded(
+                "uninstall-of-member",
                 "{name} has not left its cluster, and the cluster is not being destroyed. Nothing"
                 " was removed. {fix}",
                 name=seen.name,
@@ -66,7 +68,8 @@ def may_go_alone(seen: Guarded) -> Proceed | Refuse:
     if seen.is_in_use or not seen.is_listed:
         return Proceed()
     return Refuse(
-        Text(
+        Coded(
+            "partial-destroy-of-member",
             "{name} has not left its cluster, and this run does not destroy the whole cluster."
             " The member and its data stay. {fix}",
             name=seen.name,

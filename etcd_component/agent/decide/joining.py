@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Union
 
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.text import either
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.members.peer import parse_peers
@@ -170,7 +171,8 @@ def _with_data(seen: Observed) -> Decision:
             return SetAside(seen.verdict)
     if not is_known:
         return Refuse(
-            Text(
+            Coded(
+                "unmanaged-member-data",
                 "{data} contains a member that etcd-node did not create; move its data away, or"
                 " set {etcd_data} to another directory",
                 data=seen.data,
@@ -186,28 +188,39 @@ def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
     if not _may_bootstrap(seen):
         return _never_bootstraps(seen, _lines([*reports.unreachable, *reports.idle]))
     if reports.unreachable:
-        return (
-            f"{seen.name} cannot bootstrap the cluster while these members do not answer, because"
-            f" that could create a second cluster:{_lines(reports.unreachable)}\n  Start these"
-            " machines or open their peer port to the other members, and run `pulumi up` again"
+        return Coded(
+            "bootstrap-peers-unreachable",
+            "{name} cannot bootstrap the cluster while these members do not answer, because that"
+            " could create a second cluster:{peers}\n  Start these machines or open their peer"
+            " port to the other members, and run `pulumi up` again",
+            name=seen.name,
+            peers=_lines(reports.unreachable),
         )
     founders = parse_peers(seen.founders)
     asked = {seen.peer_url, *(report.peer.url for report in reports.all)}
     unasked = [founder for founder in founders if founder.url not in asked]
     if unasked:
-        return (
-            f"{seen.name} cannot bootstrap the cluster: {unasked[0].name} at {unasked[0].url} is a"
-            " founder too, but was not checked. No changes were made. Run `pulumi up` again"
+        return Coded(
+            "founder-not-checked",
+            "{name} cannot bootstrap the cluster: {founder} at {url} is a founder too, but was not"
+            " checked. No changes were made. Run `pulumi up` again",
+            name=seen.name,
+            founder=unasked[0].name,
+            url=unasked[0].url,
         )
     if len(founders) != len(seen.founders.split(",")):
-        return "the list of founders cannot be read. No changes were made. Run `pulumi up` again"
+        return Coded(
+            "founders-unreadable",
+            "the list of founders cannot be read. No changes were made. Run `pulumi up` again",
+        )
     return ""
 
 
 def _never_bootstraps(seen: Observed, lines: str) -> str:
     """The reason for an instance that must never bootstrap; `lines` are the states of its peers."""
     if seen.has_left:
-        return Text(
+        return Coded(
+            "bootstrap-after-leaving",
             "{name} has left cluster {cluster}, and no other member answers:{lines}\n  It must not"
             " bootstrap the cluster again. Start the other members and run `pulumi up` again; if"
             " there are none, delete its {line} from the {inventory}, run `pulumi up`, and add it"
@@ -222,16 +235,21 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
             " must not bootstrap the cluster again"
         )
         if not lines:
-            return Text(
+            return Coded(
+                "only-member-data-lost",
                 "{lost}, and it was the only member. Restore a backup with {etcd_restore}",
                 lost=lost,
             )
-        return (
-            f"{lost}, and no other member answers:{lines}\n  Start the other members and run"
-            " `pulumi up` again"
+        return Coded(
+            "data-lost-without-peers",
+            "{lost}, and no other member answers:{lines}\n  Start the other members and run"
+            " `pulumi up` again",
+            lost=lost,
+            lines=lines,
         )
     if not seen.founders and not seen.names_peers and not seen.knows_peers:
-        return Text(
+        return Coded(
+            "machine-wiped",
             "{name} has no data in {data}, and this machine has no record of the other members: it"
             " was wiped or replaced, so it must not bootstrap a second cluster. If the data disk"
             " is not mounted, mount it. Otherwise set {etcd_rejoin} on this {host} to {number} and"
@@ -243,23 +261,34 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
             number=seen.rejoin + 1,
         )
     if not seen.is_founder:
-        return (
-            f"{seen.name} is not one of the founders of cluster {seen.cluster}, so it must not"
-            " bootstrap a second cluster, and no running cluster was"
-            f" found:{lines or _lines(['  - no peer is known'])}\n  Start the members and run"
-            " `pulumi up` again"
+        return Coded(
+            "not-a-founder",
+            "{name} is not one of the founders of cluster {cluster}, so it must not bootstrap a"
+            " second cluster, and no running cluster was found:{lines}\n  Start the members and"
+            " run `pulumi up` again",
+            name=seen.name,
+            cluster=seen.cluster,
+            lines=lines or _lines(["  - no peer is known"]),
         )
     if seen.was_joining:
-        return (
-            f"{seen.name} was joining cluster {seen.cluster}, but no member answers:{lines}\n  It"
-            " must not bootstrap a second cluster. Start the members and run `pulumi up` again"
+        return Coded(
+            "join-without-peers",
+            "{name} was joining cluster {cluster}, but no member answers:{lines}\n  It must not"
+            " bootstrap a second cluster. Start the members and run `pulumi up` again",
+            name=seen.name,
+            cluster=seen.cluster,
+            lines=lines,
         )
-    return (
-        f"{seen.name} has lost its data: {seen.data} is empty, but it started as a founder before"
-        " and may have voted. No other founder is in a running"
-        f" cluster:{lines or _lines(['  - it is the only founder'])}\n  Start the others (`pulumi"
-        " up --continue-on-error`), and it joins them. If none of them has ever started, delete"
-        f" /etc/etcd/{seen.cluster}/identity on this machine and run `pulumi up` again"
+    return Coded(
+        "founder-data-lost",
+        "{name} has lost its data: {data} is empty, but it started as a founder before and may"
+        " have voted. No other founder is in a running cluster:{lines}\n  Start the others"
+        " (`pulumi up --continue-on-error`), and it joins them. If none of them has ever started,"
+        " delete /etc/etcd/{cluster}/identity on this machine and run `pulumi up` again",
+        name=seen.name,
+        data=seen.data,
+        lines=lines or _lines(["  - it is the only founder"]),
+        cluster=seen.cluster,
     )
 
 
@@ -287,12 +316,21 @@ def may_be_a_member(
     and is still waiting.
     """
     if not voters:
-        return "the founders that it started with are unknown"
+        return Coded("former-founders-unknown", "the founders that it started with are unknown")
     if formed:
-        return f"{formed[0].name} at {formed[0].url} is in a formed cluster"
+        return Coded(
+            "former-founder-formed",
+            "{name} at {url} is in a formed cluster",
+            name=formed[0].name,
+            url=formed[0].url,
+        )
     if unreachable and len(unreachable) + (not runs) >= quorum(voters):
         addresses = ", ".join(f"{peer.name} at {peer.url}" for peer in unreachable)
-        return f"the founders that it started with do not answer: {addresses}"
+        return Coded(
+            "former-founders-unreachable",
+            "the founders that it started with do not answer: {addresses}",
+            addresses=addresses,
+        )
     return ""
 
 

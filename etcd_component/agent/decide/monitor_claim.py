@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.codes import Coded
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
 
 if TYPE_CHECKING:
@@ -37,7 +37,8 @@ def decide(
     whose = "the monitor of another stack" if holding.owner else "no claim of this stack"
     if not removes:
         return Refuse(
-            Text(
+            Coded(
+                "monitor-not-owned",
                 "this machine holds {whose}; no changes were made. Run `pulumi up` with the stack"
                 " that created it; if its files were lost, delete {etcd_monitor}, run `pulumi up`,"
                 " and add it again",
@@ -48,16 +49,24 @@ def decide(
         # An interrupted uninstall may have left the program.
         return Proceed()
     return LeaveAlone(
-        f"the monitor of this stack is not on this machine, which holds {whose}. Nothing was"
-        " removed"
+        Coded(
+            "monitor-not-here",
+            "the monitor of this stack is not on this machine, which holds {whose}. Nothing was"
+            " removed",
+            whose=whose,
+        )
     )
 
 
 def _what_would_go(holding: Holding, *, remove_data: bool) -> str:
     more = " --remove-data" if remove_data else ""
     fate = ", which would be DELETED" if remove_data else ""
-    return (
-        f"this machine is the monitor of stack {holding.owner or 'unknown'}, with its data in"
-        f" {holding.data or 'no directory'}{fate}. Nothing was removed. To confirm: etcd-monitor"
-        f" uninstall{more} --yes"
+    return Coded(
+        "monitor-uninstall-unconfirmed",
+        "this machine is the monitor of stack {owner}, with its data in {data}{fate}. Nothing was"
+        " removed. To confirm: etcd-monitor uninstall{flag} --yes",
+        owner=holding.owner or "unknown",
+        data=holding.data or "no directory",
+        fate=fate,
+        flag=more,
     )

@@ -9,8 +9,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.patroni.compatibility import Times, election_seconds, times_to_outlast
 
 if TYPE_CHECKING:
@@ -51,7 +51,8 @@ def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
         return ""
     longest = max(slow.values())
     better = advised(timing, longest)
-    return Text(
+    return Coded(
+        "round-trip-too-long",
         "a round trip takes {trips}, but a heartbeat interval of {heartbeat} ms and an election"
         " timeout of {election} ms allow at most {limit:g} ms, so the cluster may hold needless"
         " elections. {fix}",

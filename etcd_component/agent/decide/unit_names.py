@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.shared.machine.finding import MachineFinding
 
@@ -58,11 +59,25 @@ class LoadedUnit:
 def conflict(unit: LoadedUnit, otherwise: str) -> MachineFinding:
     """The finding for a name that is not free. `otherwise` is the fix that keeps that unit."""
     if unit.alias_of:
-        problem = f"{unit.name} is an alias of {unit.alias_of}, which was not created by etcd-node"
+        problem = Coded(
+            "unit-name-is-alias",
+            "{unit} is an alias of {alias_of}, which was not created by etcd-node",
+            unit=unit.name,
+            alias_of=unit.alias_of,
+        )
     elif unit.file:
-        problem = f"{unit.file} was not created by etcd-node, and our {unit.name} would replace it"
+        problem = Coded(
+            "unit-file-unmanaged",
+            "{file} was not created by etcd-node, and our {unit} would replace it",
+            file=unit.file,
+            unit=unit.name,
+        )
     else:
-        problem = f"{unit.name} runs a program that was not started by etcd-node"
+        problem = Coded(
+            "unit-runs-other-program",
+            "{unit} runs a program that was not started by etcd-node",
+            unit=unit.name,
+        )
     fix = Remedy(
         "{otherwise}; or, if it is no longer needed, run {free} here",
         otherwise=otherwise,

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.member.installation import config_file, software
 from etcd_component.agent.member.process import readiness, start
 from etcd_component.agent.runtime import markers, node_state
@@ -79,8 +80,13 @@ def restart(instance: Instance, client: EtcdClient, seconds: float) -> None:
         clean_up(paths)
     if reason:
         refuse(
-            f"{instance.name} was restarted for its defragmentation, and is not ready:"
-            f" {reason}. `etcd-cluster status` shows the fix",
+            codes.Coded(
+                "not-ready-after-defrag",
+                "{name} was restarted for its defragmentation, and is not ready: {reason}."
+                " `etcd-cluster status` shows the fix",
+                name=instance.name,
+                reason=reason,
+            ),
             systemd.journal_tail(paths.unit),
         )
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
@@ -54,7 +55,14 @@ class DefragJob:
             self.members = self.client.members(instance.peer_url)
         own = instance.own_among(self.members)
         if own is None or not own.started:
-            refuse(f"{instance.name} is not a running member of its cluster. {advice}")
+            refuse(
+                codes.Coded(
+                    "defrag-of-non-member",
+                    "{name} is not a running member of its cluster. {advice}",
+                    name=instance.name,
+                    advice=advice,
+                )
+            )
         self.own = own
 
     def look(self) -> ObservedMember:
@@ -156,7 +164,9 @@ class DefragJob:
         if reason := conflicts.objection(state, Operation.DEFRAG, denial):
             raise Postponed(reason)
         if fault := alarm_fault(self.session.alarms()):
-            refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")
+            refuse(
+                f"{name} is not defragmented: " + fault + ". `etcd-cluster status` shows the fix"
+            )
 
     def _load_into_memory(self, members: Sequence[Member]) -> None:
         """Have the voters among them read their databases, while they serve. Raises ApiError.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, may_pass
 from etcd_component.etcd_api.metrics import metric_in, total_in
@@ -36,7 +37,15 @@ def hand_over_if_leader(
             hand_over(session, passed.own.client_url, successor.id)
         except ApiError as error:
             if not left or not may_pass(error):
-                refuse(f"{name} is the leader and could not hand over to {successor.name}: {error}")
+                refuse(
+                    codes.Coded(
+                        "leader-transfer-failed",
+                        "{name} is the leader and could not hand over to {successor}: {error}",
+                        name=name,
+                        successor=successor.name,
+                        error=error,
+                    )
+                )
             passed = pass_gate()
         else:
             return successor.name

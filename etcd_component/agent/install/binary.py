@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.install import adoption, archive, package
@@ -52,7 +53,8 @@ def _install(run: Run[BinaryOptions], state: NodeState) -> None:
     elif state.awaits_switch:
         # A package could restart the former unit, and a link would follow its upgrades.
         refuse(
-            Text(
+            Coded(
+                "programs-not-copyable",
                 "etcd, etcdctl and etcdutl {version} are not all on this machine, so they cannot"
                 " be copied; set {etcd_install} to archive",
                 version=options.version,
@@ -80,7 +82,8 @@ def _adopt(name: str, version: str) -> None:
     installed = software.reported_version(programs / "etcd")
     if installed != version:
         refuse(
-            Text(
+            Coded(
+                "preinstalled-version-differs",
                 "this machine has {installed}, but {etcd_version} is {version}; set {etcd_version}"
                 " to {choice}, or {etcd_install} to archive",
                 installed=f"etcd {installed}" if installed else "no etcd",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.codes import Coded
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member.data import data_directory, space
 from etcd_component.agent.member.installation.config_file import compose
@@ -115,7 +115,8 @@ def _refuse_another_member(
             continue
         if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):
             refuse(
-                Text(
+                Coded(
+                    "joined-member-setting-changed",
                     "a member that has joined cannot change its {key} from {configured} to"
                     " {declared}; no changes were made. Restore it, or give the instance a new"
                     " {etcd_seq}: the new member joins, then this one leaves",

@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.adopted import former_files, former_unit
 from etcd_component.agent.member.data import space
@@ -88,8 +89,15 @@ def _switch_back(
         if had_pigsty_paths:
             pigsty_paths.provide(paths)
         refuse(
-            f"{instance.name} does not become ready under its former unit {record.unit}: {reason}."
-            f" {outcome}. Correct the former files, and run this again",
+            codes.Coded(
+                "hand-back-not-ready",
+                "{name} does not become ready under its former unit {unit}: {reason}. {outcome}."
+                " Correct the former files, and run this again",
+                name=instance.name,
+                unit=record.unit,
+                reason=reason,
+                outcome=outcome,
+            ),
             details,
         )
     say(f"{instance.name}: runs under its former unit {record.unit} again, with its data")
@@ -133,8 +141,8 @@ def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: Etcd
     former_unit.start_ours(instance, record)
     markers.note_adoption(instance.paths, record)
     down = readiness.takes_part_within(instance, client, run.waits.start)
-    state = f"but is not ready: {down}" if down else "and serves"
-    return f"It is under the unit of etcd-node again, {state}"
+    state = "but is not ready: " + down if down else "and serves"
+    return "It is under the unit of etcd-node again, " + state
 
 
 # ---- certificates

@@ -167,7 +167,7 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
         if isinstance(decision, Proceed):
             break
         if not more:
-            refuse(f"{instance.name} cannot leave: {decision.reason}. Nothing was removed")
+            refuse(f"{instance.name} cannot leave: " + decision.reason + ". Nothing was removed")
         session.choose_again()
     return own
 

@@ -302,6 +302,7 @@ def _warn_of_unreplicated_writes(
     )
     if reason:
         warn(
-            f"{instance.name}: its data may hold writes that the others lack: {reason}. Inspect the"
-            " copy before you delete it"
+            f"{instance.name}: its data may hold writes that the others lack: "
+            + reason
+            + ". Inspect the copy before you delete it"
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
@@ -109,8 +110,15 @@ def _prepare(
     _try_certificate(instance, client)
     if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
         refuse(
-            f"{instance.name} is not adopted, because {record.unit} does not serve: {reason}. Start"
-            f" it (`systemctl start {record.unit}`) {_AGAIN}",
+            Coded(
+                "former-unit-not-serving",
+                "{name} is not adopted, because {unit} does not serve: {reason}. Start it"
+                " (`systemctl start {unit}`) {again}",
+                name=instance.name,
+                unit=record.unit,
+                reason=reason,
+                again=_AGAIN,
+            ),
             systemd.journal_tail(record.unit),
         )
     session.choose_near(instance)
@@ -186,9 +194,17 @@ def _give_up(
     details = systemd.journal_tail(instance.paths.unit)
     former_unit.put_back(instance, record)
     down = readiness.takes_part_within(instance, client, run.waits.start, record.unit)
-    state = f"where it does not serve either ({down})" if down else "and serves again"
+    state = "where it does not serve either (" + down + ")" if down else "and serves again"
     refuse(
-        f"{instance.name} does not become ready with the new unit and settings: {reason}. It was"
-        f" put back under its former unit {record.unit}, {state}. Fix what the log shows {_AGAIN}",
+        Coded(
+            "adopted-member-not-ready",
+            "{name} does not become ready with the new unit and settings: {reason}. It was put"
+            " back under its former unit {unit}, {state}. Fix what the log shows {again}",
+            name=instance.name,
+            reason=reason,
+            unit=record.unit,
+            state=state,
+            again=_AGAIN,
+        ),
         details,
     )

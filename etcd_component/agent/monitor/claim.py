@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.decide.monitor_claim import Holding, decide
 from etcd_component.agent.monitor import data_disk, preflight
 from etcd_component.agent.monitor.options import PlaceOptions, RemovalOptions
@@ -45,7 +46,7 @@ def run(run: Run[PlaceOptions]) -> None:
     """Claim the machine as a monitor. Raises Refusal if the preflight fails."""
     options = run.options
     if not options.owner or not options.data:
-        refuse("`claim` needs --owner and --data")
+        refuse(codes.Coded("monitor-claim-incomplete", "`claim` needs --owner and --data"))
     try:
         preflight.run(run)
     except Refusal:

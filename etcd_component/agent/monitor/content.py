@@ -8,6 +8,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.monitor import own_files
 from etcd_component.agent.system import systemd
@@ -70,7 +71,13 @@ def parse(text: str) -> dict[str, str]:
     """
     text = text.rstrip("\n")
     if text.rpartition("\n")[2] != _END:
-        refuse(f"standard input does not end with `{_END}`; no changes were made")
+        refuse(
+            codes.Coded(
+                "monitor-input-truncated",
+                "standard input does not end with `{end}`; no changes were made",
+                end=_END,
+            )
+        )
     desired = sections(f"{text}\n")
     del desired["end"]
     for name in desired:

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.data import data_directory
@@ -154,7 +155,15 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
     for cluster in () if ours else clusters():
         claimed = claim_file.read(Paths(cluster))
         if claimed and claimed.real_data and host.overlap(real, claimed.real_data):
-            yield MachineFinding(f"{options.data} overlaps with the data of {claimed.name}", choose)
+            yield MachineFinding(
+                Coded(
+                    "monitor-data-overlaps",
+                    "{data} overlaps with the data of {name}",
+                    data=options.data,
+                    name=claimed.name,
+                ),
+                choose,
+            )
     if real.exists() and not real.is_dir():
         yield MachineFinding(f"{real} is not a directory", choose)
     elif real.is_dir() and not _may_hold(real):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.codes import Coded
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.process.start import repair_is_requested
 from etcd_component.agent.system import systemd
@@ -51,9 +51,14 @@ def await_begin(directory: Path) -> None:
     own = max(_seconds_until_valid(directory / "server.crt"), default=0)
     if own > CLOCK_SECONDS:
         refuse(
-            f"the new certificate is not valid here for another {own:.0f} s: this machine's clock"
-            " is behind that of the machine that runs Pulumi. No changes were made."
-            f" {SYNCHRONISE}"
+            Coded(
+                "certificate-not-yet-valid",
+                "the new certificate is not valid here for another {seconds:.0f} s: this machine's"
+                " clock is behind that of the machine that runs Pulumi. No changes were made."
+                " {synchronise}",
+                seconds=own,
+                synchronise=SYNCHRONISE,
+            )
         )
     # A CA may be trusted long before it signs.
     soon = [wait for wait in _seconds_until_valid(directory / "ca.crt") if wait <= CLOCK_SECONDS]
@@ -104,7 +109,8 @@ def _objection(name: str, member: Peer, error: ApiError, *, drops: bool) -> str:
             f" were made. {SYNCHRONISE}"
         )
     if drops:
-        return Text(
+        return Coded(
+            "trusted-ca-dropped",
             "{name}: the new bundle lacks a CA that members trust now, and {peer} at {url}"
             " may need it: a connection with the new files fails ({reason}). No changes"
             " were made. Add the CA to {etcd_ca_trusted} again and run `pulumi up`; remove it when"
@@ -114,7 +120,8 @@ def _objection(name: str, member: Peer, error: ApiError, *, drops: bool) -> str:
             url=member.url,
             reason=error,
         )
-    return Text(
+    return Coded(
+        "new-certificate-rejected",
         "{name}: {peer} at {url} accepts the current certificate but not the new one"
         " ({reason}), because it was started without the CA that signed it. No changes"
         " were made. Restore {etcd_ca_signing}, list the new CA in {etcd_ca_trusted}, and run"

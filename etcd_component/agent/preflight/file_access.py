@@ -7,6 +7,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.installation import software
@@ -192,7 +193,12 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
         mount = host.mount_of(Path(os.path.realpath(host.existing_parent(directory))))
         if mount and "noexec" in mount.options:
             yield MachineFinding(
-                f"{mount.point} is mounted with noexec, so no program can run from {directory}",
+                Coded(
+                    "noexec-mount",
+                    "{point} is mounted with noexec, so no program can run from {directory}",
+                    point=mount.point,
+                    directory=directory,
+                ),
                 Remedy(
                     "run {remount}, and {keep}",
                     remount=Command(

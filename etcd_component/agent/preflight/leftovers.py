@@ -9,6 +9,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.agent.member.process import relay
 from etcd_component.agent.member.units import boot_drop_in, unit_pin, user_namespaces
@@ -67,7 +68,13 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
         decisive = [key for key in keys if _DECISIVE.fullmatch(key)]
         if decisive and not subject.has_joined:
             yield MachineFinding(
-                f"{path} would change how {unit} starts ({', '.join(decisive)})",
+                Coded(
+                    "drop-in-changes-start",
+                    "{path} would change how {unit} starts ({decisive})",
+                    path=path,
+                    unit=unit,
+                    decisive=", ".join(decisive),
+                ),
                 _without(path, unit, subject.options.name),
             )
         elif decisive or (keys and not is_general):

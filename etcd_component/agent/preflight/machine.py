@@ -9,6 +9,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.installation import software
@@ -38,7 +39,11 @@ def system() -> Iterator[MachineFinding]:
     missing = [name for name in _NEEDED if not process.exists(name)]
     if missing:
         yield MachineFinding(
-            f"these programs are missing: {' '.join(missing)}",
+            Coded(
+                "programs-missing",
+                "these programs are missing: {missing}",
+                missing=" ".join(missing),
+            ),
             by_hand(
                 Action.OTHER,
                 "install the packages that contain them (systemd, passwd or shadow-utils)",

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
@@ -127,7 +128,9 @@ def _find_unmanaged(
 def declarable(kind: str, name: str) -> str:
     """Return the name of a role or user. Raises Refusal if the stack cannot declare it."""
     if check_name(kind, name) == decide.ROOT:
-        refuse(f"{kind} root is built in and cannot be declared")
+        refuse(
+            Coded("root-is-built-in", "{kind} root is built in and cannot be declared", kind=kind)
+        )
     return name
 
 

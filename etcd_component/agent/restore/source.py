@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.targets import open_store
@@ -106,7 +107,8 @@ def targets(cluster: str, wanted: str, secrets: Mapping[str, Any]) -> list[Targe
 def _decrypted(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     if not secrets["identities"]:
         refuse(
-            Text(
+            Coded(
+                "backup-key-missing",
                 "{name} is encrypted; set its `passphrase` or `identity` in {etcd_restore}. No"
                 " changes were made",
                 name=stored.name,

@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
@@ -71,7 +72,14 @@ def switch(run: Run[SwitchOptions]) -> None:
         return
     prepared = state.prepared_restore
     if prepared is None or prepared.number != number:
-        refuse(f"{instance.name}: nothing is prepared for restore {number}; run `pulumi up` again")
+        refuse(
+            Coded(
+                "restore-not-prepared",
+                "{name}: nothing is prepared for restore {number}; run `pulumi up` again",
+                name=instance.name,
+                number=number,
+            )
+        )
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
@@ -118,7 +126,8 @@ def _keep_patroni_current(
         patroni.keep_current(run, instance, state, prepared)
     except (ApiError, Damaged, NotRestorable, Refusal) as error:
         refuse(
-            Text(
+            Coded(
+                "patroni-keys-not-replaced",
                 "{name} cannot replace Patroni's old keys in {source}, so it does not serve them:"
                 " {error}. Run `pulumi up` again. To give up the restore instead, delete"
                 " {etcd_restore} and run `pulumi up`",
@@ -194,7 +203,8 @@ def give_up(
         serves = instance.own_among(members) is None
         ruling = table.during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
         if ruling.is_refused:
-            message = Text(
+            message = Coded(
+                ruling.rule,
                 "{name} already serves the restored data, but {instance_name} still has the"
                 " former data. Set {etcd_restore} with number: {number} again and run `pulumi"
                 " up` to finish the restore",

@@ -9,6 +9,7 @@ import stat
 import time
 from pathlib import Path
 
+from etcd_component.advice import codes
 from etcd_component.shared.io.files import PRIVATE, remove, remove_if_empty
 from etcd_component.shared.io.output import refuse, say
 
@@ -97,7 +98,11 @@ def _lock_directory(directory: Path) -> Path:
     status = path.lstat()
     if not stat.S_ISDIR(status.st_mode) or status.st_uid != 0 or status.st_mode & 0o777 != PRIVATE:
         refuse(
-            f"{path} is not a directory of root with mode 700, so other users could lock files in"
-            " it; delete it and run this again"
+            codes.Coded(
+                "lock-directory-unsafe",
+                "{path} is not a directory of root with mode 700, so other users could lock files"
+                " in it; delete it and run this again",
+                path=path,
+            )
         )
     return path

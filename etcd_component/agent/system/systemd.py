@@ -8,6 +8,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice import codes
 from etcd_component.agent.system import dependents
 from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
@@ -112,8 +113,12 @@ def known(unit: str) -> UnitState:
     state = show(unit)
     if not state.active:
         refuse(
-            f"systemd does not report whether {unit} runs; check `systemctl status {unit}` and run"
-            " this again"
+            codes.Coded(
+                "unit-state-unknown",
+                "systemd does not report whether {unit} runs; check `systemctl status {unit}` and"
+                " run this again",
+                unit=unit,
+            )
         )
     return state
 

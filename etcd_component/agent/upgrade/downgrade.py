@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.etcd.survey import survey_members
 from etcd_component.agent.system import systemd
@@ -55,8 +56,14 @@ def await_cluster_minor(
         if cluster_minor(instance, client) == desired and is_enabled(instance, client) is False:
             return
     refuse(
-        f"{subject} run etcd {desired}, but the cluster is still at"
-        f" {cluster_minor(instance, client)}. It is safe to run this again"
+        codes.Coded(
+            "cluster-version-unchanged",
+            "{subject} run etcd {desired}, but the cluster is still at {cluster_minor}. It is safe"
+            " to run this again",
+            subject=subject,
+            desired=desired,
+            cluster_minor=cluster_minor(instance, client),
+        )
     )
 
 
@@ -89,8 +96,13 @@ def begin(
         if not more:
             call_off(instance, session)
             change.refuse(
-                f"{fault} after a minute, so a feature is in use that {desired} does not support;"
-                " the lines above may name it",
+                codes.Coded(
+                    "downgrade-blocked-by-feature",
+                    "{fault} after a minute, so a feature is in use that {desired} does not"
+                    " support; the lines above may name it",
+                    fault=fault,
+                    desired=desired,
+                ),
                 systemd.journal_tail(instance.paths.unit),
             )
         waited = True

@@ -10,6 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
@@ -32,7 +33,9 @@ if TYPE_CHECKING:
 
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
-NOTHING_RUNS = MachineFinding("no etcd runs on this machine", adoption_ways.start())
+NOTHING_RUNS = MachineFinding(
+    Coded("adopt-no-etcd", "no etcd runs on this machine"), adoption_ways.start()
+)
 
 
 def endpoint(url: str) -> tuple[str, int]:
@@ -76,7 +79,12 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
         return _taken_unit(running, chosen, wanted) or chosen
     names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
     return MachineFinding(
-        f"none of the etcds on this machine ({names}) has the peer port {port}",
+        Coded(
+            "adopt-peer-port-unmatched",
+            "none of the etcds on this machine ({names}) has the peer port {port}",
+            names=names,
+            port=port,
+        ),
         Remedy(
             "correct {adopt} and {peer_port}; `etcd-cluster inspect` prints both",
             adopt=Edit("etcd_adopt", EditKind.SET),
@@ -91,7 +99,12 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Mach
     if chosen.unit == unit or all(found.unit != unit for found in running):
         return None
     return MachineFinding(
-        f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
+        Coded(
+            "adopt-unit-taken",
+            "{unit} runs another etcd, and cluster {cluster} would replace that unit",
+            unit=unit,
+            cluster=wanted.cluster,
+        ),
         by_hand(
             Action.OTHER,
             either(
@@ -110,13 +123,30 @@ def obstacles(found: Found) -> list[MachineFinding]:
     The fix is `MOVE` itself where no change of the running cluster is known to be safe.
     """
     if found.container:
-        return [MachineFinding(f"etcd runs in {found.container}", MOVE)]
+        return [
+            MachineFinding(
+                Coded("adopt-in-container", "etcd runs in {container}", container=found.container),
+                MOVE,
+            )
+        ]
     if not found.unit:
         return [
-            MachineFinding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)
+            MachineFinding(
+                Coded(
+                    "adopt-without-unit",
+                    "etcd (process {pid}) is not run by a service of systemd",
+                    pid=found.pid,
+                ),
+                MOVE,
+            )
         ]
     if found.unreadable:
-        problem = f"the settings of {found.unit} are unknown: {found.unreadable}"
+        problem = Coded(
+            "adopt-settings-unknown",
+            "the settings of {unit} are unknown: {why}",
+            unit=found.unit,
+            why=found.unreadable,
+        )
         return [MachineFinding(problem, adoption_ways.plain_settings())]
     # Without TLS or in an old release, the API is not asked or answers differently.
     basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
@@ -126,9 +156,24 @@ def obstacles(found: Found) -> list[MachineFinding]:
 def _release(found: Found) -> Iterator[MachineFinding]:
     oldest = minors.SUPPORTED.get(minor_of(found.version), minors.OLDEST).adoptable_from
     if found.version and older(found.version, oldest):
-        yield MachineFinding(f"etcd {found.version} is older than {oldest}", MOVE)
+        yield MachineFinding(
+            Coded(
+                "adopt-version-too-old",
+                "etcd {version} is older than {oldest}",
+                version=found.version,
+                oldest=oldest,
+            ),
+            MOVE,
+        )
     elif older(minors.NEWEST.name, minor_of(found.version)) or "-" in found.version:
-        yield MachineFinding(f"etcd {found.version} is not a supported release", MOVE)
+        yield MachineFinding(
+            Coded(
+                "adopt-version-unsupported",
+                "etcd {version} is not a supported release",
+                version=found.version,
+            ),
+            MOVE,
+        )
 
 
 def _transport(found: Found) -> Iterator[MachineFinding]:
@@ -136,12 +181,18 @@ def _transport(found: Found) -> Iterator[MachineFinding]:
         plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
             # Members that restart with TLS lose the quorum: the member list keeps its http URLs.
-            yield MachineFinding(f"the {kind} port has no TLS", MOVE)
+            yield MachineFinding(
+                Coded("adopt-port-without-tls", "the {kind} port has no TLS", kind=kind), MOVE
+            )
         elif plain:
             # Patroni connects to the advertised URLs, whichever it was given.
             can_close = kind == "client" and all(map(_has_tls, port.urls))
             yield MachineFinding(
-                f"{plain[0]} serves without TLS, and would be closed",
+                Coded(
+                    "adopt-listener-without-tls",
+                    "{url} serves without TLS, and would be closed",
+                    url=plain[0],
+                ),
                 adoption_ways.close_listener() if can_close else MOVE,
             )
         elif not (port.ca_pem and port.cert_pem):
@@ -149,8 +200,12 @@ def _transport(found: Found) -> Iterator[MachineFinding]:
             peer = found.peer
             can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
             yield MachineFinding(
-                f"the {kind} port has no certificate or no trusted CA, so it admits {kind}s without"
-                " a certificate",
+                Coded(
+                    "adopt-without-trusted-ca",
+                    "the {kind} port has no certificate or no trusted CA, so it admits {kind}s"
+                    " without a certificate",
+                    kind=kind,
+                ),
                 adoption_ways.trust_ca(peer.ca) if kind == "client" and can_trust else MOVE,
             )
 
@@ -164,8 +219,13 @@ def _authorities(found: Found) -> Iterator[MachineFinding]:
     if {*client_cas} != {*peer_cas}:
         # With both CAs in both files, any client could act as a member.
         yield MachineFinding(
-            f"clients and peers have separate CAs ({found.client.ca}, {found.peer.ca}), but an"
-            " adopted member has one certificate for both ports",
+            Coded(
+                "adopt-separate-cas",
+                "clients and peers have separate CAs ({client_ca}, {peer_ca}), but an adopted"
+                " member has one certificate for both ports",
+                client_ca=found.client.ca,
+                peer_ca=found.peer.ca,
+            ),
             MOVE,
         )
 
@@ -174,20 +234,32 @@ def _layout(found: Found) -> Iterator[MachineFinding]:
     settings, usual = found.settings, f"{found.data_dir}/member/wal"
     if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
         yield MachineFinding(
-            f"the WAL is in {settings['wal-dir']}, apart from the data",
+            Coded(
+                "adopt-wal-apart",
+                "the WAL is in {wal}, apart from the data",
+                wal=settings["wal-dir"],
+            ),
             adoption_ways.move_wal(usual),
         )
     # The WAL has its own way: a member must not lose it while it runs.
     wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
     if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
         yield MachineFinding(
-            f"its data directory {found.data_dir} also holds {', '.join(others[:5])},"
-            " which only etcd could read afterwards, and a removal of the member would delete",
+            Coded(
+                "adopt-data-directory-shared",
+                "its data directory {data_dir} also holds {others}, which only etcd could read"
+                " afterwards, and a removal of the member would delete",
+                data_dir=found.data_dir,
+                others=", ".join(others[:5]),
+            ),
             adoption_ways.clear_data_directory(),
         )
     if found.is_on("force-new-cluster"):
         yield MachineFinding(
-            "force-new-cluster is set, so its next start removes all other members",
+            Coded(
+                "adopt-force-new-cluster",
+                "force-new-cluster is set, so its next start removes all other members",
+            ),
             adoption_ways.delete_setting("force-new-cluster"),
         )
 
@@ -195,12 +267,30 @@ def _layout(found: Found) -> Iterator[MachineFinding]:
 def _further_urls(found: Found) -> Iterator[MachineFinding]:
     if http := found.settings.get("listen-client-http-urls"):
         # Its users cannot move first: the client port serves no HTTP while this is set.
-        yield MachineFinding(f"{http} serves only HTTP, and would be closed", MOVE)
+        yield MachineFinding(
+            Coded("adopt-http-listener", "{url} serves only HTTP, and would be closed", url=http),
+            MOVE,
+        )
     if len(found.peer_urls) > 1:
-        yield MachineFinding(f"it has several peer URLs ({', '.join(found.peer_urls)})", MOVE)
+        yield MachineFinding(
+            Coded(
+                "adopt-several-peer-urls",
+                "it has several peer URLs ({peer_urls})",
+                peer_urls=", ".join(found.peer_urls),
+            ),
+            MOVE,
+        )
     for kind, port in (("client", found.client), ("peer", found.peer)):
         if len({endpoint(url)[1] for url in port.listens if _has_tls(url)}) > 1:
-            yield MachineFinding(f"it has several {kind} ports ({', '.join(port.listens)})", MOVE)
+            yield MachineFinding(
+                Coded(
+                    "adopt-several-ports",
+                    "it has several {kind} ports ({listens})",
+                    kind=kind,
+                    listens=", ".join(port.listens),
+                ),
+                MOVE,
+            )
 
 
 def _cluster(found: Found) -> Iterator[MachineFinding]:
@@ -210,17 +300,26 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
     ruling = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if ruling.is_refused:
         yield MachineFinding(
-            f"the member is unhealthy: {found.unhealthy}", ruling.named(ruling.remedy)
+            Coded(ruling.rule, "the member is unhealthy: {why}", why=found.unhealthy),
+            ruling.named(ruling.remedy),
         )
     elif found.unhealthy or not found.cluster_id:
         yield MachineFinding(
-            f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
+            Coded(
+                "adopt-member-unhealthy",
+                "the member is unhealthy: {why}",
+                why=found.unhealthy or "it has not answered",
+            ),
             adoption_ways.start_others(found.unit),
         )
     for member in found.members:
         if not member.started:
             yield MachineFinding(
-                f"the member at {member.peer_url} was added, but has never started",
+                Coded(
+                    "adopt-member-never-started",
+                    "the member at {peer_url} was added, but has never started",
+                    peer_url=member.peer_url,
+                ),
                 adoption_ways.remove_member(member.id),
             )
     # No other tool manages a member of ours, so the adoption itself ends that change.
@@ -229,21 +328,36 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
         is_too_old = older(minor, minors.OLDEST.name)
         yield MachineFinding(
-            f"it runs etcd {found.version} in a cluster of {minor}",
+            Coded(
+                "adopt-during-upgrade",
+                "it runs etcd {version} in a cluster of {minor}",
+                version=found.version,
+                minor=minor,
+            ),
             MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
     if found.is_on("enable-v2") and minors.like(minor_of(found.version)).has_api_v2:
         # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
-        yield MachineFinding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
+        yield MachineFinding(
+            Coded("adopt-api-v2", "the API v2 is on (enable-v2), and with it etcd has no /readyz"),
+            MOVE,
+        )
     if found.access.enabled and found.is_on("client-cert-auth") and not found.has_cert_logins:
         yield MachineFinding(
-            "clients may log in by the name of their certificate (client-cert-auth), and would be"
-            " refused",
+            Coded(
+                "adopt-client-cert-auth",
+                "clients may log in by the name of their certificate (client-cert-auth), and would"
+                " be refused",
+            ),
             adoption_ways.passwords(),
         )
     elif found.access.problem:
         yield MachineFinding(
-            Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
+            Coded(
+                "adopt-gateway-unavailable",
+                "its gRPC gateway does not answer ({problem})",
+                problem=found.access.problem,
+            ),
             adoption_ways.gateway(),
         )
 
@@ -259,7 +373,13 @@ def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
     if not found.cluster_id:
         return []
     if found.cluster_id != wanted.cluster_id:
-        problem = f"{found.name} is a member of cluster {found.cluster_hex}"
+        problem = Coded(
+            "adopt-cluster-id-differs",
+            "{name} is a member of cluster {found}, not of {wanted:x}",
+            name=found.name,
+            found=found.cluster_hex,
+            wanted=wanted.cluster_id,
+        )
         fix = by_hand(
             Action.DECIDE,
             Text(
@@ -267,7 +387,7 @@ def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
                 cluster_hex=found.cluster_hex,
             ),
         )
-        return [MachineFinding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
+        return [MachineFinding(problem, fix)]
     return [
         *_identity(found, wanted),
         *_quota(found, wanted),
@@ -287,24 +407,43 @@ def _dependents(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     stopped = running_with(found.dependents, BINDS_TO)
     for dependent in found.dependents:
         if dependent in stopped and (is_renamed or found.user != SERVICE_USER):
-            harm = f"the adoption would stop {', '.join(dependent.affected)}"
-            yield MachineFinding(f"{dependent.cause}, so {harm}", dependent.fix)
+            yield MachineFinding(
+                Coded(
+                    "adopt-stops-dependent",
+                    "{cause}, so the adoption would stop {affected}",
+                    cause=dependent.cause,
+                    affected=", ".join(dependent.affected),
+                ),
+                dependent.fix,
+            )
         elif is_renamed and dependent.setting in {BINDS_TO, REQUISITE}:
             yield MachineFinding(
-                f"{dependent.cause}, which never runs after the adoption", dependent.fix
+                Coded(
+                    "adopt-breaks-dependent",
+                    "{cause}, which never runs after the adoption",
+                    cause=dependent.cause,
+                ),
+                dependent.fix,
             )
 
 
 def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if found.data_dir != wanted.data_dir:
         yield MachineFinding(
-            f"its data is in {found.data_dir}",
+            Coded(
+                "adopt-data-directory-differs", "its data is in {data_dir}", data_dir=found.data_dir
+            ),
             Remedy("set {edit}", edit=Edit("etcd_data", found.data_dir, wanted.name or "")),
         )
     is_upgraded = not found.installed and can_switch(found.version, wanted.version or "")
     if wanted.version not in {None, "", found.version} and not is_upgraded:
         yield MachineFinding(
-            f"it runs etcd {found.version}, not {wanted.version}",
+            Coded(
+                "adopt-version-differs",
+                "it runs etcd {found}, not {wanted}",
+                found=found.version,
+                wanted=wanted.version,
+            ),
             Remedy(
                 'set {etcd_version:"{version}"}, and change it after the adoption',
                 edit=Edit("etcd_version", found.version),
@@ -314,7 +453,9 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if found.member and wanted.is_learner not in {None, found.member.is_learner}:
         is_learner = found.member.is_learner
         yield MachineFinding(
-            f"it is a {'learner' if is_learner else 'voter'}",
+            Coded(
+                "adopt-role-differs", "it is a {role}", role="learner" if is_learner else "voter"
+            ),
             Remedy(
                 "set {edit} on its {host}", edit=Edit("etcd_learner", is_learner, wanted.name or "")
             ),
@@ -322,7 +463,7 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     ours = found.installed
     if ours and wanted.name not in {None, ours.name}:
         yield MachineFinding(
-            f"it is installed as {ours.name}",
+            Coded("adopt-name-differs", "it is installed as {name}", name=ours.name),
             by_hand(
                 Action.OTHER,
                 Text(
@@ -346,7 +487,8 @@ def has_room(found: Found, limit: int) -> bool:
 def _quota(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.quota and not has_room(found, wanted.quota):
         yield MachineFinding(
-            Text(
+            Coded(
+                "adopt-over-quota",
                 "its database has {size} MiB and {etcd_quota} is {quota} MiB, so the cluster would"
                 " refuse writes",
                 size=found.database_size >> 20,
@@ -370,17 +512,30 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         )
         if (address, peer_port) == endpoint(wanted.peer_url):
             fix = adoption_ways.respell_peer_url(found.member_id, url=wanted.peer_url)
-        yield MachineFinding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
+        yield MachineFinding(
+            Coded(
+                "adopt-peer-url-differs",
+                "its peer URL is {found}, not {wanted}",
+                found=own,
+                wanted=wanted.peer_url,
+            ),
+            fix,
+        )
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
     if port != endpoint(wanted.client_url)[1]:
         yield MachineFinding(
-            f"its client port is {port}",
+            Coded("adopt-client-port-differs", "its client port is {port}", port=port),
             Remedy("set {edit}", edit=Edit("etcd_port", port, wanted.name or "")),
         )
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
         yield MachineFinding(
-            f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
+            Coded(
+                "adopt-client-url-differs",
+                "it advertises {advertised} to clients, not {client_url}",
+                advertised=", ".join(advertised),
+                client_url=wanted.client_url,
+            ),
             adoption_ways.advertise(wanted.client_url),
         )
     if wanted.peer_urls is None:
@@ -389,7 +544,8 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     for member in found.members:
         if member.id != found.member_id and endpoint(member.peer_url) not in listed:
             yield MachineFinding(
-                Text(
+                Coded(
+                    "adopt-member-undeclared",
                     "the {inventory} does not list the member {label} at {peer_url}",
                     label=member.label,
                     peer_url=member.peer_url,
@@ -409,7 +565,11 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
     if closing := closed(urls, wanted.listens):
         yield MachineFinding(
-            f"it listens on {', '.join(closing)}, which would be closed",
+            Coded(
+                "adopt-listener-closed",
+                "it listens on {closing}, which would be closed",
+                closing=", ".join(closing),
+            ),
             Remedy(
                 'set {etcd_listen_address:"0.0.0.0"}',
                 edit=Edit("etcd_listen_address", "0.0.0.0"),  # noqa: S104
@@ -418,7 +578,11 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     metrics = found.settings.get("listen-metrics-urls", "")
     if metrics and closed(metrics.split(","), wanted.listens):
         yield MachineFinding(
-            f"it serves metrics on {metrics}, which would be closed",
+            Coded(
+                "adopt-metrics-closed",
+                "it serves metrics on {metrics}, which would be closed",
+                metrics=metrics,
+            ),
             Remedy(
                 "add listen-metrics-urls to {options}, with the address 0.0.0.0 if it differs"
                 " between {hosts}",
@@ -438,7 +602,11 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     client = found.client
     if wanted.names is not None and (names := _missing(client.names, wanted.names)):
         yield MachineFinding(
-            f"clients may use names that only its present certificate has ({', '.join(names)})",
+            Coded(
+                "adopt-cert-names-lost",
+                "clients may use names that only its present certificate has ({names})",
+                names=", ".join(names),
+            ),
             Remedy(
                 "add {names} to {cert_names}",
                 cert_names=Edit("etcd_cert_names", EditKind.SET),
@@ -448,7 +616,11 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     trusted = certificates_in(wanted.ca_pem or "")
     if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
         yield MachineFinding(
-            Text("it trusts a CA that the {inventory} does not ({ca})", ca=client.ca),
+            Coded(
+                "adopt-ca-undeclared",
+                "it trusts a CA that the {inventory} does not ({ca})",
+                ca=client.ca,
+            ),
             Remedy(
                 "set {ca_cert} to the whole text of that file, and keep `external` in"
                 " {etcd_ca_trusted} if that is set",
@@ -457,7 +629,11 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         )
     elif wanted.signer_pem not in (None, *(client.issuers or certificates_in(client.ca_pem))):
         yield MachineFinding(
-            f"another CA than that of {client.cert} would sign, which clients may not trust",
+            Coded(
+                "adopt-signer-differs",
+                "another CA than that of {cert} would sign, which clients may not trust",
+                cert=client.cert,
+            ),
             Remedy(
                 "let that CA sign ({ca_signing}, with its {etcd_ca_key} or without a key), and"
                 " rotate the CA after the adoption",
@@ -467,7 +643,9 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     revoked = client.revoked + found.peer.revoked
     if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
         yield MachineFinding(
-            "certificates that it has revoked would be accepted again",
+            Coded(
+                "adopt-revocations-lost", "certificates that it has revoked would be accepted again"
+            ),
             Remedy(
                 "add {serials} to {revoked}",
                 revoked=Edit("etcd_revoked", EditKind.SET),
@@ -478,7 +656,12 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     has_address = {address, f"*.{address.partition('.')[2]}"} & {*client.names}
     if wanted.keeps_certificate and not (client.is_for_clients and has_address):
         yield MachineFinding(
-            f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
+            Coded(
+                "adopt-certificate-unusable",
+                "{cert} cannot be kept for both ports: it needs {address} and clientAuth",
+                cert=client.cert,
+                address=address,
+            ),
             Remedy(
                 "set {ca_key}, so that it gets a new one; without that key, {move}",
                 ca_key=Edit("etcd_ca_key", EditKind.SET),
@@ -505,7 +688,13 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
                 add = Text("add {name} to {etcd_cert_names}", name=_quoted(allowed.split(",")[:1]))
                 fix = Remedy("{add}, or {delete}", add=Manual(Action.OTHER, add), delete=aside(fix))
             yield MachineFinding(
-                f"{flag} admits only {allowed}, so it would refuse adopted members", fix
+                Coded(
+                    "adopt-members-not-admitted",
+                    "{flag} admits only {allowed}, so it would refuse adopted members",
+                    flag=flag,
+                    allowed=allowed,
+                ),
+                fix,
             )
 
 

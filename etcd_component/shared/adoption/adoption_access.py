@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
@@ -23,7 +24,10 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """The part of `adoption.mismatches` about authentication, users and roles."""
     if wanted.removes_unmanaged:
         yield MachineFinding(
-            Text("{etcd_unmanaged_access:remove} would delete users and roles that clients use"),
+            Coded(
+                "adopt-removes-unmanaged",
+                "{etcd_unmanaged_access:remove} would delete users and roles that clients use",
+            ),
             by_hand(
                 Action.OTHER,
                 either("delete that line", "omit it")
@@ -32,7 +36,9 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         )
     if found.has_cert_logins and wanted.cert_logins is False:
         yield MachineFinding(
-            "clients may log in by certificate, and would be refused",
+            Coded(
+                "adopt-cert-logins-lost", "clients may log in by certificate, and would be refused"
+            ),
             Remedy("set {edit}", edit=Edit("etcd_cert_logins", True)),
         )
     access = found.access
@@ -42,7 +48,7 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         state = "on" if access.enabled else "off, so clients have no login yet"
         later = "" if access.enabled else " until the cluster is adopted"
         yield MachineFinding(
-            f"authentication is {state}",
+            Coded("adopt-auth-differs", "authentication is {state}", state=state),
             Remedy("delete {edit}{later}", edit=Edit("etcd_auth", EditKind.DELETE), later=later),
         )
     if wanted.users is not None:
@@ -60,12 +66,24 @@ def _root(found: Found) -> Iterator[MachineFinding]:
         ),
     )
     if access.login == REFUSED:
-        source = f"the password in {access.password_file}" if access.password_file else "the given"
-        problem = f"etcd refuses {source}{'' if access.password_file else ' password'} for root"
+        source = (
+            f"the password in {access.password_file}"
+            if access.password_file
+            else "the given password"
+        )
+        problem = Coded(
+            "adopt-root-password-wrong", "etcd refuses {source} for root", source=source
+        )
         reset = Text("; if it is lost, delete {etcd_root_password}") if found.origin == OURS else ""
         yield MachineFinding(problem, fix + reset)
     elif access.enabled and access.login == UNTRIED and found.origin != OURS:
-        yield MachineFinding("authentication is on, and root's password is unknown", fix)
+        yield MachineFinding(
+            Coded(
+                "adopt-root-password-unknown",
+                "authentication is on, and root's password is unknown",
+            ),
+            fix,
+        )
 
 
 def _users(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
@@ -76,30 +94,59 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
             Action.OTHER, Text("set its present password as a secret, {leave}", leave=_LEAVE)
         )
         if not is_given[name]:
-            yield MachineFinding(f"the user {name} exists, and would get a generated password", fix)
+            yield MachineFinding(
+                Coded(
+                    "adopt-user-password-missing",
+                    "the user {name} exists, and would get a generated password",
+                    name=name,
+                ),
+                fix,
+            )
         elif name in access.wrong_passwords:
-            yield MachineFinding(f"the user {name} has another password than the declared one", fix)
+            yield MachineFinding(
+                Coded(
+                    "adopt-user-password-wrong",
+                    "the user {name} has another password than the declared one",
+                    name=name,
+                ),
+                fix,
+            )
     for name in sorted(is_given):
         if name + CERT_SUFFIX in (*access.users, *recorded):
             fix = by_hand(
                 Action.OTHER, Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
             )
             yield MachineFinding(
-                f"the client {name} logs in by certificate, and would lose that", fix
+                Coded(
+                    "adopt-user-cert-login-lost",
+                    "the client {name} logs in by certificate, and would lose that",
+                    name=name,
+                ),
+                fix,
             )
 
 
 def _rights(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     for name, roles in sorted(wanted.user_roles.items()):
         if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
-            problem = f"the user {name} would lose the role {', '.join(lost)}"
+            problem = Coded(
+                "adopt-user-role-lost",
+                "the user {name} would lose the role {lost}",
+                name=name,
+                lost=", ".join(lost),
+            )
             yield MachineFinding(
                 problem, by_hand(Action.OTHER, Text("add that to its roles, {leave}", leave=_LEAVE))
             )
     for name, declared in sorted(wanted.roles.items()):
         for permission in found.access.roles.get(name, ()):
             if not _is_granted(permission, declared):
-                problem = f"the role {name} would lose the permission {permission}"
+                problem = Coded(
+                    "adopt-permission-lost",
+                    "the role {name} would lose the permission {permission}",
+                    name=name,
+                    permission=permission,
+                )
                 yield MachineFinding(
                     problem,
                     by_hand(Action.OTHER, Text("add that to the role, {leave}", leave=_LEAVE)),

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
@@ -24,17 +24,23 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         return
     if installed.exporter_port not in {0, services.exporter_port}:
         yield MachineFinding(
-            f"it serves node metrics on port {installed.exporter_port}, which would be closed",
+            Coded(
+                "adopt-exporter-closed",
+                "it serves node metrics on port {port}, which would be closed",
+                port=installed.exporter_port,
+            ),
             Remedy("set {edit}", edit=Edit("etcd_exporter_port", installed.exporter_port)),
         )
     if installed.pigsty_paths and not services.pigsty_paths:
         yield MachineFinding(
-            "Pigsty's files in /etc/etcd would no longer be managed",
+            Coded(
+                "adopt-pigsty-paths-lost", "Pigsty's files in /etc/etcd would no longer be managed"
+            ),
             Remedy("set {edit}", edit=Edit("etcd_pigsty_paths", True)),
         )
     if installed.defrag and not services.defragments:
         yield MachineFinding(
-            Text("it is defragmented by rule, and the {inventory} has none"),
+            Coded("adopt-defrag-lost", "it is defragmented by rule, and the {inventory} has none"),
             Remedy(
                 "set {defrag} as `etcd-cluster inspect` prints it; {later}",
                 defrag=Edit("etcd_defrag", EditKind.SET),
@@ -49,7 +55,7 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
     present = json.loads(settings)
     if not wanted.targets:
         yield MachineFinding(
-            Text("it takes backups, and the {inventory} has none"),
+            Coded("adopt-backups-lost", "it takes backups, and the {inventory} has none"),
             Remedy(
                 "set {backup} as `etcd-cluster inspect` prints it; {later}",
                 backup=Edit("etcd_backup", EditKind.SET),
@@ -59,7 +65,11 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
         return
     if missing := sorted(present["targets"].keys() - {*wanted.targets}):
         yield MachineFinding(
-            f"its backups would no longer go to {', '.join(missing)}",
+            Coded(
+                "adopt-backup-target-lost",
+                "its backups would no longer go to {missing}",
+                missing=", ".join(missing),
+            ),
             Remedy(
                 "add that to the targets of {backup}; {later}",
                 backup=Edit("etcd_backup", EditKind.SET),
@@ -68,7 +78,7 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
         )
     if present["recipients"] and not wanted.encrypts:
         yield MachineFinding(
-            "its backups would no longer be encrypted",
+            Coded("adopt-backup-encryption-lost", "its backups would no longer be encrypted"),
             Remedy(
                 "set passphrase or recipients in {backup}", backup=Edit("etcd_backup", EditKind.SET)
             ),
@@ -76,7 +86,9 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
     for name, target in sorted(present["targets"].items()):
         if not target.get("prune", True) and name in {*wanted.targets} - {*wanted.unpruned}:
             yield MachineFinding(
-                f"its backups in {name} would be pruned",
+                Coded(
+                    "adopt-backup-target-pruned", "its backups in {name} would be pruned", name=name
+                ),
                 Remedy(
                     "set prune: false on that target of {backup}; {later}",
                     backup=Edit("etcd_backup", EditKind.SET),
@@ -88,7 +100,7 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
     ]
     if fewer:
         yield MachineFinding(
-            "backups that it keeps would be pruned",
+            Coded("adopt-backup-retention-lowered", "backups that it keeps would be pruned"),
             Remedy(
                 "set {fewer} in {backup}; {later}",
                 backup=Edit("etcd_backup", EditKind.SET),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.shared.machine.finding import MachineFinding
 
@@ -55,7 +56,13 @@ class Dependent:
         """The dependency, and what follows from it."""
         effect = _EFFECTS.get(self.setting, _USUAL_EFFECT).format(units=", ".join(self.affected))
         later = ", and cannot start it once etcd is removed" if self.needs_the_unit else ""
-        return f"{self.cause}, so systemd {effect}{later}"
+        return Coded(
+            "unit-depends-on-etcd",
+            "{cause}, so systemd {effect}{later}",
+            cause=self.cause,
+            effect=effect,
+            later=later,
+        )
 
     @property
     def fix(self) -> Remedy:

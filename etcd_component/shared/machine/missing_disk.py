@@ -6,6 +6,7 @@ import shlex
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import Text
 
@@ -31,8 +32,18 @@ class Missing:
     def problem(self) -> str:
         """What is wrong, without a full stop."""
         if self.is_stale_bind:
-            return f"{self.point} is not mounted from the directory that {self.file} binds there"
-        return f"{self.file} lists a disk for {self.point}, but it is not mounted"
+            return Coded(
+                "bind-mount-stale",
+                "{point} is not mounted from the directory that {file} binds there",
+                point=self.point,
+                file=self.file,
+            )
+        return Coded(
+            "disk-not-mounted",
+            "{file} lists a disk for {point}, but it is not mounted",
+            file=self.file,
+            point=self.point,
+        )
 
     def fix(self, instance: str = "") -> Remedy:
         """What to do on the node of an instance, whether or not the disk comes back."""

@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
+from etcd_component.advice import codes
 from etcd_component.shared.io.output import refuse
 
 CONFIGURATIONS = Path("/etc/etcd")
@@ -57,7 +58,13 @@ class Paths:
 
     def __post_init__(self) -> None:
         if not _NAME.fullmatch(self.cluster):
-            refuse(f"`{self.cluster}` is not a cluster name")
+            refuse(
+                codes.Coded(
+                    "cluster-name-invalid",
+                    "`{cluster}` is not a cluster name",
+                    cluster=self.cluster,
+                )
+            )
 
     @property
     def unit(self) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -48,10 +50,24 @@ def evidence(own: DataHistory, theirs: DataHistory) -> str:
     `theirs` was read after `own`, from a member that had just confirmed a read with its quorum.
     """
     if own.revision and theirs.revision and own.revision > theirs.revision:
-        return f"it is at revision {own.revision}, they are at {theirs.revision}"
+        return codes.Coded(
+            "diverged-revision",
+            "it is at revision {own}, they are at {theirs}",
+            own=own.revision,
+            theirs=theirs.revision,
+        )
     if own.committed and theirs.committed and own.committed > theirs.committed:
-        return f"it has committed Raft entry {own.committed}, they are at {theirs.committed}"
+        return codes.Coded(
+            "diverged-raft-index",
+            "it has committed Raft entry {own}, they are at {theirs}",
+            own=own.committed,
+            theirs=theirs.committed,
+        )
     is_comparable = own.compacted == theirs.compacted and own.checksum and theirs.checksum
     if is_comparable and own.checksum != theirs.checksum:
-        return f"up to revision {own.revision} they have other writes"
+        return codes.Coded(
+            "diverged-checksum",
+            "up to revision {revision} they have other writes",
+            revision=own.revision,
+        )
     return ""

@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes, text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -119,7 +120,14 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
     if (ruling := table.in_trouble(asked, troubles)).is_refused:
         return LacksVoter(faults[0], ruling)
     if view.own is None:
-        return Refuse(f"{view.reference.address} does not list {view.name} as a member")
+        return Refuse(
+            codes.Coded(
+                "not-in-member-list",
+                "{address} does not list {name} as a member",
+                address=view.reference.address,
+                name=view.name,
+            )
+        )
     reason = _space_fault(view, view.own, troubles, asked)
     return LacksSpace(reason) if reason else None
 
@@ -183,7 +191,9 @@ def choose_successor(voters: Sequence[Member]) -> Member | None:
 def choose_healthy(members: Sequence[ObservedMember], leader: ObservedMember) -> Member | Refuse:
     """The successor among these members, or why none of them can take over from the leader."""
     voters = [each for each in members if each.is_voter]
-    reason = "; ".join(_faults(voters, leader)) or "the cluster lists no voter in that zone"
+    reason = text.join("; ", _faults(voters, leader)) or codes.Coded(
+        "no-voter-in-zone", "the cluster lists no voter in that zone"
+    )
     return choose_successor(_healthy(voters, leader)) or Refuse(reason)
 
 
@@ -196,22 +206,43 @@ def _cluster_fault(view: View) -> str:
     """What is wrong with the cluster as a whole; empty if nothing."""
     reference = view.reference
     if view.others is None:
-        return f"{reference.address} does not return its member list: {reference.error}"
+        return codes.Coded(
+            "member-list-unavailable",
+            "{address} does not return its member list: {error}",
+            address=reference.address,
+            error=reference.error,
+        )
     if view.alarms is None:
-        return f"the alarms cannot be read: {reference.error}"
+        return codes.Coded(
+            "alarms-unavailable", "the alarms cannot be read: {error}", error=reference.error
+        )
     if fault := alarm_fault(view.alarms):
         return fault
     if reference.error:
-        return f"{reference.address} does not return its status: {reference.error}"
-    return "" if reference.has_leader else "there is no leader"
+        return codes.Coded(
+            "status-unavailable",
+            "{address} does not return its status: {error}",
+            address=reference.address,
+            error=reference.error,
+        )
+    return "" if reference.has_leader else codes.Coded("no-leader", "there is no leader")
 
 
 def alarm_fault(alarms: Sequence[Alarm]) -> str:
     """Why an alarm other than NOSPACE lets no member stop; empty if there is none."""
     for alarm in alarms:
         if alarm.kind != NOSPACE:
-            return f"the alarm {alarm.kind} is raised; `etcdctl alarm list` shows the member"
+            return raised_alarm(alarm.kind)
     return ""
+
+
+def raised_alarm(kind: str) -> str:
+    """Return the fault of a cluster that has raised an alarm of this kind."""
+    return codes.Coded(
+        "alarm-raised",
+        "the alarm {kind} is raised; `etcdctl alarm list` shows the member",
+        kind=kind,
+    )
 
 
 def _healthy(members: Sequence[ObservedMember], reference: ObservedMember) -> list[Member]:
@@ -225,17 +256,28 @@ def _faults(members: Sequence[ObservedMember], reference: ObservedMember) -> tup
 def _fault(member: ObservedMember, reference: ObservedMember) -> str:
     """Why another member is unhealthy; empty if it is healthy."""
     if member.listed and member.never_started:
-        return f"member {member.id} at {member.listed.peer_url} never started"
+        return codes.Coded(
+            "member-never-started",
+            "member {id} at {url} never started",
+            id=member.id,
+            url=member.listed.peer_url,
+        )
     if member.error:
         # A learner cannot authenticate clients, so its status is unavailable while new token keys
         # are rolled out.
         if not member.is_voter and member.token_refused and member.healthy:
             return ""
-        return f"{member.name} at {member.address} does not answer: {member.error}"
+        return codes.Coded(
+            "member-unreachable",
+            "{name} at {address} does not answer: {error}",
+            name=member.name,
+            address=member.address,
+            error=member.error,
+        )
     if fault := _difference(member, reference):
-        return f"{member.name} {fault}"
+        return fault
     if member.is_voter and not member.healthy:
-        return f"{member.name} is not ready"
+        return codes.Coded("member-not-ready", "{name} is not ready", name=member.name)
     return ""
 
 
@@ -243,15 +285,23 @@ def _difference(member: ObservedMember, reference: ObservedMember) -> str:
     # A node knows the IDs of each member that answers. A preview knows no leader's ID, and the
     # cluster's only from the nodes that it has inspected.
     if member.cluster_id and reference.cluster_id and member.cluster_id != reference.cluster_id:
-        return "is in another cluster"
+        return codes.Coded(
+            "member-in-another-cluster", "{name} is in another cluster", name=member.name
+        )
     if (member.has_leader, member.leader_id) != (reference.has_leader, reference.leader_id):
-        return "follows another leader"
+        return codes.Coded(
+            "member-follows-another-leader", "{name} follows another leader", name=member.name
+        )
     # NOSPACE concerns the whole cluster.
     errors = [error for error in member.complaints if not _is_nospace(error)]
     if errors:
-        return f"reports: {errors[0]}"
+        return codes.Coded(
+            "member-reports-error", "{name} reports: {error}", name=member.name, error=errors[0]
+        )
     lag = reference.applied - member.applied
-    return f"is {lag} entries behind" if lag >= LAG else ""
+    if lag < LAG:
+        return ""
+    return codes.Coded("member-lags", "{name} is {lag} entries behind", name=member.name, lag=lag)
 
 
 def _is_nospace(error: str) -> bool:
@@ -270,7 +320,9 @@ def connection_fault(streams: Sequence[tuple[str, int | None]]) -> str:
     """
     for name, count in streams:
         if count == 0:
-            return f"{name} has no connection to it"
+            return codes.Coded("peer-not-connected", "{name} has no connection to it", name=name)
     if streams and all(count is None for _, count in streams):
-        return "no other voter reports whether it has a connection to it"
+        return codes.Coded(
+            "peer-connections-unknown", "no other voter reports whether it has a connection to it"
+        )
     return ""

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.etcd_api import quorum
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.observation.member import ObservedMember
@@ -49,25 +50,47 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
     if seen.voters:
         return WayOfLeaving.THROUGH_VOTERS
     if seen.learners_only:
-        return Refuse(f"{seen.name} cannot leave: it is the only voter. Nothing was removed")
+        return Refuse(
+            codes.Coded(
+                "leave-of-only-voter",
+                "{name} cannot leave: it is the only voter. Nothing was removed",
+                name=seen.name,
+            )
+        )
     if seen.peers:
         lines = "\n".join(seen.peers)
         return Refuse(
-            f"{seen.name} cannot leave: no other member answers, and only another member can remove"
-            f" it. Nothing was removed:\n{lines}\n  Start the other members and run this again. To"
-            " remove the whole cluster, run `pulumi destroy`"
+            codes.Coded(
+                "leave-without-peers",
+                "{name} cannot leave: no other member answers, and only another member can remove"
+                " it. Nothing was removed:\n{lines}\n  Start the other members and run this again."
+                " To remove the whole cluster, run `pulumi destroy`",
+                name=seen.name,
+                lines=lines,
+            )
         )
     if seen.has_joined and not seen.answers and not seen.peers_noted:
         return Refuse(
-            f"{seen.name} cannot leave: it does not answer, and {seen.peers_file}, the list of the"
-            " other members, is missing. Nothing was removed. Start it (`systemctl restart"
-            f" {ALONE} {seen.unit}`) and run this again"
+            codes.Coded(
+                "leave-without-peer-list",
+                "{name} cannot leave: it does not answer, and {peers_file}, the list of the other"
+                " members, is missing. Nothing was removed. Start it (`systemctl restart {alone}"
+                " {unit}`) and run this again",
+                name=seen.name,
+                peers_file=seen.peers_file,
+                alone=ALONE,
+                unit=seen.unit,
+            )
         )
     if seen.has_joined:
         return Refuse(
-            f"{seen.name} cannot leave: it is the only member, and removing it would end the"
-            " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
-            " whole cluster, run `pulumi destroy`"
+            codes.Coded(
+                "leave-of-only-member",
+                "{name} cannot leave: it is the only member, and removing it would end the"
+                " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
+                " whole cluster, run `pulumi destroy`",
+                name=seen.name,
+            )
         )
     return WayOfLeaving.NEVER_JOINED
 
@@ -79,13 +102,22 @@ def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Re
     remaining = [other for other in others if other.is_voter]
     healthy = sum(other.healthy for other in remaining)
     if not remaining:
-        return Refuse("it is the only voter; promote a learner first")
+        return Refuse(
+            codes.Coded("leave-before-promotion", "it is the only voter; promote a learner first")
+        )
     if quorum.may_leave(len(remaining) + 1, healthy):
         return Proceed()
     unhealthy = [_described(other) for other in remaining if not other.healthy]
     return Refuse(
-        f"{quorum.quorum(len(remaining))} of the {len(remaining)} remaining voters must be healthy,"
-        f" but only {healthy} are (unhealthy: {' '.join(unhealthy)}); start them first"
+        codes.Coded(
+            "leave-breaks-quorum",
+            "{quorum} of the {remaining} remaining voters must be healthy, but only {healthy} are"
+            " (unhealthy: {unhealthy}); start them first",
+            quorum=quorum.quorum(len(remaining)),
+            remaining=len(remaining),
+            healthy=healthy,
+            unhealthy=" ".join(unhealthy),
+        )
     )
 
 
@@ -100,7 +132,13 @@ def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proce
     if quorum.may_remove(count, healthy):
         return Proceed()
     return Refuse(
-        f"{quorum.quorum(count)} of {count} voters must be healthy, but only {healthy} are"
+        codes.Coded(
+            "removal-without-quorum",
+            "{quorum} of {voters} voters must be healthy, but only {healthy} are",
+            quorum=quorum.quorum(count),
+            voters=count,
+            healthy=healthy,
+        )
     )
 
 

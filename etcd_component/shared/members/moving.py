@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
@@ -49,8 +50,13 @@ def learner_objection(name: str, versions: Iterable[str]) -> MachineFinding | No
         if forgets_learner_in_update(minor.first_supported)
     )
     return MachineFinding(
-        f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
-        " from then on, although it does not vote",
+        Coded(
+            "learner-peer-url-change",
+            "the learner {name} cannot get another peer URL: etcd {version} would list it as a"
+            " voter from then on, although it does not vote",
+            name=name,
+            version=affected,
+        ),
         by_hand(
             Action.UNDO_EDIT,
             Text(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,7 +72,8 @@ def objection(name: str, obstacles: Sequence[StartObstacle], *, has_backups: boo
     """Why the member must not restart; empty without obstacles."""
     if not obstacles:
         return ""
-    return Text(
+    return Coded(
+        "next-start-would-fail",
         "{name} is not restarted: {problem}. Fix: {fix}",
         name=name,
         problem=described(obstacles),

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.etcd_api.members import at_peer_url
 from etcd_component.etcd_api.quorum import quorum
 
@@ -157,4 +158,8 @@ def side_to_join(own: Side, sides: Iterable[Side]) -> Side | None:
 def in_a_clause(sides: Iterable[Side]) -> str:
     """The split brain in one clause."""
     names = " and ".join(f"({', '.join(side.names)})" for side in sides)
-    return f"the cluster is split into {names}, and each side may have writes that no other has"
+    return codes.Coded(
+        "cluster-split",
+        "the cluster is split into {names}, and each side may have writes that no other has",
+        names=names,
+    )

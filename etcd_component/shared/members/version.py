@@ -6,13 +6,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.advice import remedy
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.members.gate import alarm_fault
+from etcd_component.shared.members.gate import alarm_fault, raised_alarm
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
@@ -133,7 +134,7 @@ def skip_objection(begin: str, desired: str) -> MachineFinding | None:
     between = f"{major}.{minor + (1 if older(begin, desired) else -1)}"
     is_supported = {between, desired} <= minors.SUPPORTED.keys()
     return MachineFinding(
-        "etcd changes by one minor version at a time",
+        Coded("minor-version-skipped", "etcd changes by one minor version at a time"),
         _first_change_to(
             f"a {between} release", minors.SUPPORTED[between].tested_release if is_supported else ""
         ),
@@ -151,18 +152,27 @@ def survey_fault(survey: Survey, version: str = "") -> str:
     is_half_done = survey.is_mixed or minor_of(version) in survey.minors
     for member in survey.members:
         if not member.version and member.is_voter and not is_half_done:
-            return f"{member.name} does not answer at {member.address}"
+            return Coded(
+                "voter-version-unknown",
+                "{name} does not answer at {address}",
+                name=member.name,
+                address=member.address,
+            )
     if fault := alarm_fault(survey.alarms):
         return fault
     for member in survey.answering:
         if member.healthy:
             continue
         if "ALARM" in member.reason:
-            alarm = member.reason.replace("ALARM ", "")
-            return f"the alarm {alarm} is raised; `etcdctl alarm list` shows the member"
+            return raised_alarm(member.reason.replace("ALARM ", ""))
         if member.is_voter:
-            return f"{member.name} is unhealthy: {member.reason}"
-    return "" if survey.answering else "no member reports its version"
+            return Coded(
+                "voter-unhealthy",
+                "{name} is unhealthy: {reason}",
+                name=member.name,
+                reason=member.reason,
+            )
+    return "" if survey.answering else Coded("no-member-version", "no member reports its version")
 
 
 def objection(change: VersionChange) -> MachineFinding | None:
@@ -173,20 +183,30 @@ def objection(change: VersionChange) -> MachineFinding | None:
     """
     survey, desired = change.survey, change.desired
     if not survey.minors:
-        return MachineFinding("the members do not report their versions", NO_REMEDY)
+        return MachineFinding(
+            Coded("versions-not-reported", "the members do not report their versions"), NO_REMEDY
+        )
     if not set(survey.minors) <= {change.begin, desired}:
         running = " and ".join(survey.minors)
         releases = sorted((member.version for member in survey.answering), key=numbers)
         nearest = releases[-1 if change.is_upgrade else 0]
         return MachineFinding(
-            f"the members run etcd {running}, so an earlier version change is incomplete",
+            Coded(
+                "version-change-incomplete",
+                "the members run etcd {running}, so an earlier version change is incomplete",
+                running=running,
+            ),
             _first_change_to("a release of one of these", nearest),
         )
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
         return MachineFinding(
-            f"a learner does not answer: {broken}",
+            Coded(
+                "version-change-learner-unreachable",
+                "a learner does not answer: {broken}",
+                broken=broken,
+            ),
             by_hand(Action.OTHER, Text("delete its {line} from the {inventory} first")),
         )
     target = minors.SUPPORTED.get(desired)
@@ -194,7 +214,7 @@ def objection(change: VersionChange) -> MachineFinding | None:
     for member in survey.answering:
         if not member.is_voter and not change.has_begun:
             return MachineFinding(
-                f"{member.name} is a learner",
+                Coded("version-change-with-learner", "{name} is a learner", name=member.name),
                 Remedy(
                     "delete {learner} from its {host}, or delete its {line}, first",
                     learner=Edit("etcd_learner", remedy.EditKind.DELETE, member.name),
@@ -202,8 +222,15 @@ def objection(change: VersionChange) -> MachineFinding | None:
             )
         if floor and older(member.version, floor):
             return MachineFinding(
-                f"{member.name} runs etcd {member.version}, but an upgrade to {desired} requires"
-                f" {floor} or later",
+                Coded(
+                    "below-upgrade-floor",
+                    "{name} runs etcd {version}, but an upgrade to {desired} requires {floor} or"
+                    " later",
+                    name=member.name,
+                    version=member.version,
+                    desired=desired,
+                    floor=floor,
+                ),
                 _first_change_to(f"such a {change.begin} release"),
             )
     return None
@@ -216,10 +243,20 @@ def data_fault(survey: Survey, desired: str) -> str:
         return fault
     for member in survey.answering:
         if minor_of(member.cluster_version) != desired:
-            return f"{member.name} reports cluster version {member.cluster_version}"
+            return Coded(
+                "cluster-version-not-lowered",
+                "{name} reports cluster version {cluster_version}",
+                name=member.name,
+                cluster_version=member.cluster_version,
+            )
         # 3.5 does not report its storage version, and 3.6 does not report one for data of 3.5.
         if member.storage_version and not member.storage_version.startswith(f"{desired}."):
-            return f"{member.name} has data in the format of etcd {member.storage_version}"
+            return Coded(
+                "storage-version-not-lowered",
+                "{name} has data in the format of etcd {storage_version}",
+                name=member.name,
+                storage_version=member.storage_version,
+            )
     return ""
 
 
@@ -234,10 +271,12 @@ def join_objection(
     """
     known = [voter for voter in voters if voter.version]
     if not known:
-        return (
-            f"{name} was not added, because no voter reports its version:"
-            f" {' '.join(silent(voters)) or 'there is none'}. Start the voters and run `pulumi up`"
-            " again"
+        return Coded(
+            "join-versions-unknown",
+            "{name} was not added, because no voter reports its version: {voters}. Start the"
+            " voters and run `pulumi up` again",
+            name=name,
+            voters=" ".join(silent(voters)) or "there is none",
         )
     apart = [voter for voter in known if minor_of(voter.version) != minor_of(version)]
     if not apart:
@@ -249,10 +288,11 @@ def join_objection(
         ruling = table.during(change, Operation.GROW)
     if not ruling.is_refused:
         return ""
-    return ruling.named(_other_minor(name, version, known, apart, rejoins=rejoins))
+    return ruling.named(_other_minor(ruling.rule, name, version, known, apart, rejoins=rejoins))
 
 
 def _other_minor(
+    rule: str,
     name: str,
     version: str,
     known: Sequence[ObservedMember],
@@ -265,7 +305,8 @@ def _other_minor(
         listed = ", ".join(
             f"{voter.name} {voter.version}" for voter in sorted(known, key=apart.__contains__)
         )
-        return Text(
+        return Coded(
+            rule,
             "{name} would join with etcd {version}, but the members run different minor versions:"
             " {listed}; it was not added. Finish the version change first: {fix}",
             name=name,
@@ -275,7 +316,8 @@ def _other_minor(
         )
     there = apart[-1].version
     if rejoins:
-        return Text(
+        return Coded(
+            rule,
             "{name} would join with etcd {version}, but the cluster runs {there}; it was not"
             " added. {fix}",
             name=name,
@@ -283,7 +325,8 @@ def _other_minor(
             there=there,
             fix=Remedy("Set {back} until it has rejoined", back=Edit("etcd_version", there)),
         )
-    return Text(
+    return Coded(
+        rule,
         "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
         " Change the version and add members in separate updates: set {etcd_version} to {there},"
         " or delete this instance's {line} until the others run {version}",
@@ -301,7 +344,8 @@ def restore_objection(name: str, mine: str, version: str) -> str:
     if not is_change(mine, version):
         return ""
     ruling = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
-    message = Text(
+    message = Coded(
+        ruling.rule,
         "{name} would restore with etcd {mine}, and the others could not join it with {version}."
         " {fix}",
         name=name,

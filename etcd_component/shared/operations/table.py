@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
-from etcd_component.advice import remedy, text
+from etcd_component.advice import codes, remedy, text
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.operations.operations import Operation, Situation
@@ -65,13 +65,14 @@ class Ruling:
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
     def named(self, message: _Message) -> _Message:
-        """A refusal, or its last part, with the name of its rule."""
-        return message + text.Text(" [rule: {rule}]", rule=self.rule)
+        """A refusal, or its last part, with the name of its rule, which is also its code."""
+        return message + codes.Coded(self.rule, " [rule: {rule}]", rule=self.rule)
 
     def finding(self, denial: str) -> MachineFinding:
         """The refusal and its fix. `denial` begins the sentence, like "etcd-5 cannot join"."""
         clause = self.clause or "while " + self.reason
-        return MachineFinding(denial + " " + clause, self.named(self.remedy))
+        problem = codes.Coded(self.rule, "{denial} {clause}", denial=denial, clause=clause)
+        return MachineFinding(problem, self.named(self.remedy))
 
 
 def decide(situation: Situation, asked: Operation, alongside: Collection[Operation] = ()) -> Ruling:

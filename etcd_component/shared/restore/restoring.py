@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.space.quota import enough_for, fits
 from etcd_component.shared.values.sizes import MIB
@@ -33,7 +33,8 @@ def over_quota(name: str, size: int, quota: int) -> MachineFinding | None:
     """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
     if fits(size, quota):
         return None
-    problem = Text(
+    problem = Coded(
+        "restore-over-quota",
         "{name} has {size:.1f} MiB and {etcd_quota} is {quota:g} MiB, so the restored cluster would"
         " refuse writes",
         name=name,

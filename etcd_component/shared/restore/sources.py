@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from etcd_component.advice import codes
 from etcd_component.etcd_api.versions import minor_of, older
 
 LATEST, OWN = "latest", "own"
@@ -14,7 +15,13 @@ def unreadable(name: str, written: str, version: str) -> str:
     """Why etcd of this version cannot read what another one has written; empty if it can."""
     if not written or not older(minor_of(version), minor_of(written)):
         return ""
-    return f"{name} was written by etcd {written}, and etcd {version} cannot read it"
+    return codes.Coded(
+        "backup-of-newer-version",
+        "{name} was written by etcd {written}, and etcd {version} cannot read it",
+        name=name,
+        written=written,
+        version=version,
+    )
 
 
 @dataclass(frozen=True)

@@ -6,8 +6,8 @@ import json
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DEFRAG, UP, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import operations, table
 from etcd_component.shared.values.sizes import MIB, described_size
@@ -184,11 +184,11 @@ def busy(members: Iterable[ObservedMember]) -> str:
     """What a defragmentation must wait for; empty if nothing."""
     for member in members:
         if member.is_defragmenting:
-            return f"{member.name} is being defragmented"
+            return Coded("defrag-in-progress", "{name} is being defragmented", name=member.name)
         if member.sends_snapshot:
-            return f"{member.name} is sending a snapshot"
+            return Coded("snapshot-in-progress", "{name} is sending a snapshot", name=member.name)
         if member.is_silent and not member.is_voter:
-            return f"the learner {member.name} is starting"
+            return Coded("learner-starting", "the learner {name} is starting", name=member.name)
     return ""
 
 
@@ -196,9 +196,14 @@ def absent(members: Iterable[ObservedMember]) -> str:
     """Which voter is not part of the quorum; empty if all are."""
     for voter in (member for member in members if member.is_voter):
         if voter.error:
-            return f"{voter.name} does not answer: {voter.error}"
+            return Coded(
+                "defrag-voter-unreachable",
+                "{name} does not answer: {error}",
+                name=voter.name,
+                error=voter.error,
+            )
         if not voter.has_leader:
-            return f"{voter.name} has no leader"
+            return Coded("defrag-voter-without-leader", "{name} has no leader", name=voter.name)
     return ""
 
 
@@ -209,7 +214,8 @@ def objection(members: Sequence[ObservedMember]) -> str:
     ruling = table.in_trouble(operations.Operation.DEFRAG, troubles)
     if not ruling.is_refused:
         return ""
-    message = Text(
+    message = Coded(
+        ruling.rule,
         "{absent}; {reason}. Fix: {fix}",
         absent=absent(members),
         reason=ruling.reason,
@@ -260,7 +266,8 @@ def missed_quota(own: ObservedMember, highest: int) -> str:
     """The remedy for a full member that an update with a higher quota has not reached; or empty."""
     if not is_safe(replace(own, quota=highest)) or own.quota >= highest:
         return ""
-    return Text(
+    return Coded(
+        "quota-not-rolled-out",
         "{usage}, because the update to {quota} has not reached it; {fix}",
         usage=described_usage(own),
         quota=described_size(highest),

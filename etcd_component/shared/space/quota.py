@@ -5,8 +5,8 @@ One member over its quota raises NOSPACE, and the whole cluster refuses writes.
 
 from __future__ import annotations
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.shared.values.sizes import MIB
 
 
@@ -27,7 +27,8 @@ def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
     """
     if desired >= present or fits(size, desired):
         return ""
-    return Text(
+    return Coded(
+        "quota-below-database",
         "the database of {name} has {size:.1f} MiB and {etcd_quota} is {desired:g} MiB, so the"
         " cluster would refuse writes. {fix}",
         name=name,

@@ -39,7 +39,7 @@ class Flow:
         match node:
             case ast.Call(ast.Name(name)) if name in _MAKERS:
                 return self._key(node.func, module, "")[0].endswith(
-                    ("advice.text", "advice.remedy")
+                    ("advice.text", "advice.codes", "advice.remedy")
                 )
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if name in _RENDERERS:
                 pass

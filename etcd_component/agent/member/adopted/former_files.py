@@ -8,6 +8,7 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.system import service_account
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
@@ -121,6 +122,10 @@ def require_own_directory(paths: Paths) -> None:
     """Raises Refusal if the instance's directory exists, but root has not made it."""
     if paths.etc.is_symlink() or (paths.etc.exists() and paths.etc.stat().st_uid != 0):
         refuse(
-            f"{paths.etc} is a link or does not belong to root, but etcd-node keeps its files"
-            " there. Move it away, or give this cluster another name"
+            codes.Coded(
+                "directory-not-of-root",
+                "{directory} is a link or does not belong to root, but etcd-node keeps its files"
+                " there. Move it away, or give this cluster another name",
+                directory=paths.etc,
+            )
         )

@@ -14,8 +14,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member.adopted import former_files
 from etcd_component.agent.member.data import data_directory
@@ -117,7 +117,8 @@ def require_data(instance: Instance, state: NodeState) -> None:
         refuse(str(missing))
     if not instance.holds_member or state.has_left:
         refuse(
-            Text(
+            Coded(
+                "former-unit-without-data",
                 "{data} holds no member of the cluster, so the former unit is not started: it"
                 " could bootstrap a new cluster. {fix}",
                 data=instance.data,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import codes
 from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.runtime import claim_file, markers, restore_progress
 from etcd_component.agent.runtime.instance import Instance
@@ -26,8 +27,12 @@ def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
     is_former = owner in state.superseded
     if is_former and claim_file.held(paths).owner != owner:
         refuse(
-            f"another stack has adopted cluster {paths.cluster} from this one; no changes were"
-            " made. Use that stack, or adopt the cluster with a new one"
+            codes.Coded(
+                "stack-superseded",
+                "another stack has adopted cluster {cluster} from this one; no changes were made."
+                " Use that stack, or adopt the cluster with a new one",
+                cluster=paths.cluster,
+            )
         )
 
 

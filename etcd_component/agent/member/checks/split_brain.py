@@ -7,6 +7,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, NoReturn
 
+from etcd_component.advice import codes
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import callers, check, record
@@ -120,7 +121,15 @@ def require_safe_start(instance: Instance, declared: str) -> None:
 def objection_to_join(instance: Instance, declared: str) -> str:
     """Why it is open which cluster this instance should join; empty if at most one runs."""
     found = sides.running(look(instance, declared))
-    return f"{instance.name} cannot join: {sides.in_a_clause(found)}. {CHOOSE}" if found[1:] else ""
+    if not found[1:]:
+        return ""
+    return codes.Coded(
+        "join-of-split-cluster",
+        "{name} cannot join: {split}. {choose}",
+        name=instance.name,
+        split=sides.in_a_clause(found),
+        choose=CHOOSE,
+    )
 
 
 def objection_to_backup(name: str, found: Sequence[Side]) -> str:
@@ -131,7 +140,12 @@ def objection_to_backup(name: str, found: Sequence[Side]) -> str:
     own = sides.side_of(name, found)
     if own is None or all(len(each.running) <= len(own.running) for each in found):
         return ""
-    return f"{sides.in_a_clause(found)}. A smaller side takes no backups. {CHOOSE}"
+    return codes.Coded(
+        "backup-of-smaller-side",
+        "{split}. A smaller side takes no backups. {choose}",
+        split=sides.in_a_clause(found),
+        choose=CHOOSE,
+    )
 
 
 def check_backup(instance: Instance) -> None:
@@ -148,4 +162,4 @@ def check_backup(instance: Instance) -> None:
 
 def refuse_until_chosen(denial: str, found: Iterable[Side]) -> NoReturn:
     """Raises Refusal, which begins with `denial`."""
-    refuse(f"{denial}: {sides.in_a_clause(found)}. {CHOOSE}")
+    refuse(denial + ": " + sides.in_a_clause(found) + ". " + CHOOSE)

@@ -9,6 +9,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.claiming import another_directory
@@ -110,10 +111,15 @@ def require_movable(data: Path) -> None:
     for mount in host.mounts():
         if host.is_below(mount.point, member):
             refuse(
-                f"{member} cannot be replaced, because a disk is mounted at {mount.point}. Stop"
-                " etcd, copy the files of that disk away with `cp -a`, unmount it, and copy them"
-                " back. Delete its line in /etc/fstab or its mount unit, run `systemctl"
-                " daemon-reload`, start etcd, and run `pulumi up` again"
+                Coded(
+                    "mount-within-data",
+                    "{member} cannot be replaced, because a disk is mounted at {point}. Stop etcd,"
+                    " copy the files of that disk away with `cp -a`, unmount it, and copy them"
+                    " back. Delete its line in /etc/fstab or its mount unit, run `systemctl"
+                    " daemon-reload`, start etcd, and run `pulumi up` again",
+                    member=member,
+                    point=mount.point,
+                )
             )
 
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io import files
@@ -49,7 +49,8 @@ def compose(paths: Paths, membership: str = "") -> None:
     """Write etcd's configuration file. Raises Refusal."""
     if not files.has_content(paths.settings):
         refuse(
-            Text(
+            Coded(
+                "settings-file-missing",
                 "{settings} is missing or empty, so {configuration} was not changed; {fix}",
                 settings=paths.settings,
                 configuration=paths.configuration,

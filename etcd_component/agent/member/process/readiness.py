@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED
@@ -119,7 +120,7 @@ def _why_not_ready(
         if reason := why_given_up(state, failures, limit):
             return reason
         if waited >= seconds:
-            return f"no quorum within {seconds:g} s"
+            return Coded("quorum-timeout", "no quorum within {seconds:g} s", seconds=seconds)
         if waited >= (turn + 1) * _IDLE:
             turn += 1
             _advance_log(instance, client, turn)

@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
@@ -181,7 +182,8 @@ def require_joined(instance: Instance, state: NodeState) -> None:
     # This also covers an interrupted `leave`.
     if state.has_left:
         refuse(
-            Text(
+            Coded(
+                "start-after-leaving",
                 "{name} has left its cluster; etcd was not started. {fix}",
                 name=instance.name,
                 fix=Remedy(

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
@@ -155,9 +156,12 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
         ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
         if not ruling.is_refused:
             return
-    message = (
-        f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
-        f" {', '.join(waiting)}"
+    message = Coded(
+        ruling.rule,
+        "{name} is not {verb}, because the cluster could lose its quorum; not ready: {waiting}",
+        name=instance.name,
+        verb=verb,
+        waiting=", ".join(waiting),
     )
     raise Symptom(message, ruling.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
 
@@ -218,7 +222,13 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
         members = client.members(instance.peer_url)
     own = instance.own_among(members)
     if own is None:
-        refuse(f"{instance.name} was restarted, but is not in its own member list")
+        refuse(
+            Coded(
+                "not-listed-after-restart",
+                "{name} was restarted, but is not in its own member list",
+                name=instance.name,
+            )
+        )
     voters = [
         member for member in members if member is not own and member.is_voter and member.started
     ]
@@ -229,7 +239,11 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
         if not reason:
             return own
     raise Symptom(
-        f"{instance.name} was restarted, but {reason}; the other members were not changed",
+        Text(
+            "{name} was restarted, but {reason}; the other members were not changed",
+            name=instance.name,
+            reason=reason,
+        ),
         "See `etcd-cluster status`",
         systemd.journal_tail(instance.paths.unit),
     )

@@ -8,6 +8,7 @@ import threading
 import time
 from typing import TYPE_CHECKING, TypeVar
 
+from etcd_component.advice import codes
 from etcd_component.agent.decide.turn import VALIDITY, Rivals
 from etcd_component.agent.etcd import flags
 from etcd_component.agent.etcd.client import EtcdClient
@@ -133,9 +134,11 @@ class Turn:
         _ask(lambda url: flags.lower(self._client, self._read(url), self._holder), flagged)
 
     def _lost(self) -> str:
-        return (
-            f"{self._instance.name} keeps running: its turn to stop or pause was not confirmed by a"
-            " majority of the voters in time. Check `etcd-cluster status`, and run this again"
+        return codes.Coded(
+            "turn-not-confirmed",
+            "{name} keeps running: its turn to stop or pause was not confirmed by a majority of"
+            " the voters in time. Check `etcd-cluster status`, and run this again",
+            name=self._instance.name,
         )
 
     def _try(self) -> str:

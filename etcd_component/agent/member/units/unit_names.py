@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Command, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.unit_names import LoadedUnit, NameUse, command_that_frees, conflict
@@ -82,7 +83,11 @@ def package_conflict() -> MachineFinding | None:
         return None
     disable = f"systemctl disable --now {PACKAGES_UNIT}"
     return MachineFinding(
-        f"{PACKAGES_UNIT} belongs to another etcd, which installing the package would stop",
+        Coded(
+            "package-stops-other-etcd",
+            "{unit} belongs to another etcd, which installing the package would stop",
+            unit=PACKAGES_UNIT,
+        ),
         Remedy(
             "set {archive}; or, if it is no longer needed, run {off} here",
             archive=Edit("etcd_install", "archive"),
