@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING
 from etcd_component.agent.etcd import membership, observe
@@ -70,8 +71,13 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     decision = leaving.remove_lost(ObservedMember.of(theirs), others)
     if isinstance(decision, Refuse):
         refuse(
-            f"{lost.name} cannot be removed: {decision.reason}. Start one of the others; if none"
-            " can be started, restore a snapshot into a new cluster. Nothing was removed"
+            Coded(
+                "lost-member-not-removable",
+                "{name} cannot be removed: {reason}. Start one of the others; if none can be"
+                " started, restore a snapshot into a new cluster. Nothing was removed",
+                name=lost.name,
+                reason=decision.reason,
+            )
         )
     doing("removing the lost member")
     membership.remove(session, instance, theirs)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice import codes
 from etcd_component.agent.adopt import installed
 from etcd_component.agent.member.checks import next_start
 from etcd_component.agent.member.process import private_start, readiness
@@ -84,13 +83,7 @@ def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Sessio
         await_reconnection(run, instance, session.client)
     if failure:
         refuse(
-            codes.Coded(
-                "root-reset-failed",
-                "{name} serves again, but root's password was not reset: {failure}. {again}",
-                name=instance.name,
-                failure=failure,
-                again=_AGAIN,
-            ),
+            f"{instance.name} serves again, but root's password was not reset: {failure}. {_AGAIN}",
             systemd.journal_tail(member.unit),
         )
 
