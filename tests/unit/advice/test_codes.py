@@ -10,6 +10,8 @@ from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.text import Text, capitalised, in_argument_terms, join
 from etcd_component.plan.problem import Problem
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.operations.verdict import Refuse
 from tests.unit.helpers import codes
 from tests.unit.helpers.codes import Code, declared_codes, refuses
@@ -60,3 +62,20 @@ def test_a_comparison_with_an_unknown_code_or_another_refusal_fails():
         Code("gnoe")
     with pytest.raises(AssertionError), refuses("other"):
         raise Refusal(GONE)
+
+
+@pytest.mark.usefixtures("declared")
+def test_a_comparison_with_a_value_that_the_message_lacks_fails():
+    with pytest.raises(AssertionError, match="does not have the values"):
+        assert Refuse(GONE) != Code("gone", nmae="etcd-2")
+
+
+@pytest.mark.usefixtures("declared")
+def test_the_one_test_of_the_words_needs_them_too():
+    assert Code("gone").saying("is gone", "; set") == GONE != Code("gone").saying("is gone", "back")
+    assert Code("gone").worded(f"{GONE}") == GONE != Code("gone").worded("etcd-2 is gone")
+
+
+def test_a_refusal_by_the_table_has_the_name_of_its_row_as_its_code():
+    ruling = table.in_trouble(Operation.RESTART, {Trouble.DISK_FULL})
+    assert code_of(ruling.named("no")) == code_of(ruling.finding("no").problem) == "data-disk-full"

@@ -36,11 +36,11 @@ from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ConnectionRefused, EtcdError, WrongPassword
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files, output
-from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.members.peer import parse_peers
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.wal_files import STATE, metadata
+from tests.unit.helpers.codes import refused_as
 
 CLUSTER_ID, VERSION, UNIT = 0xAB, "3.6.16", "etcd.service"
 PEERS = "etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380"
@@ -96,7 +96,7 @@ class Cluster:
 
     def refuses(self, word, message, after=(), **options):
         """Assert that a command is refused, and has made no other changes than `after`."""
-        with pytest.raises(Refusal, match=message):
+        with refused_as(message):
             self.run(word, **options)
         assert self.changes == list(after), self.changes
 

@@ -29,9 +29,10 @@ from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host, locking, mounts, privileges, process, tcp
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_etcd import ROOT
+from tests.unit.helpers.codes import refused_as
 
 OUR_UNIT, THEIR_UNIT = "# Written by etcd-node\n", "[Service]\nExecStart=/usr/bin/theirs\n"
 _GLOBALS = [
@@ -76,7 +77,7 @@ class System:
     def refuses(self, line, message, stdin=ROOT):
         """Assert that a command is refused before it changes a file or a unit."""
         before = self.contents()
-        with pytest.raises(Refusal, match=message):
+        with refused_as(message):
             self.run(line, stdin)
         # The message itself is kept in /run for the status.
         message_file = {self.paths.last_refusal: None}

@@ -22,6 +22,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.status.discovery import inspection
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.running import ACCESS, CA, OTHER_CA, found
 
 __all__ = ["machine", "proc"]
@@ -111,7 +112,10 @@ def test_flags_in_all_their_forms(proc):
 def test_containers_are_obstacles(proc, cgroup, kind):
     proc.add(70, "/usr/local/bin/etcd", *proc.words(), cgroup=cgroup, root=proc.pki)
     (member,) = discover.configured()
-    assert (problems(member), member.client.ca_pem) == ([f"etcd runs in {kind}"], "")
+    assert (problems(member), member.client.ca_pem) == (
+        [Code("adopt-in-container", container=kind)],
+        "",
+    )
 
 
 def test_the_machine_itself_may_be_a_container(proc):
@@ -137,9 +141,9 @@ def test_a_distribution_without_tls_and_with_an_old_release(proc, monkeypatch):
     proc.add(70, "/usr/bin/etcd", environ={"ETCD_DATA_DIR": "/var/lib/etcd/default"})
     monkeypatch.setattr(discover.privileges, "run_as", lambda *_: "etcd Version: 3.4.23\n")
     assert problems(discover.members()[0]) == [
-        "etcd 3.4.23 is older than 3.5.11",
-        "the client port has no TLS",
-        "the peer port has no TLS",
+        Code("adopt-version-too-old", version="3.4.23", oldest="3.5.11"),
+        Code("adopt-port-without-tls", kind="client"),
+        Code("adopt-port-without-tls", kind="peer"),
     ]
 
 
@@ -148,8 +152,8 @@ def test_separate_cas_and_a_separate_wal(proc):
     more = {"peer-trusted-ca-file": proc.pki / "peer.crt", "wal-dir": "/wal"}
     proc.add(70, "/usr/bin/etcd", *proc.words(**more))
     cas, wal = problems(discover.configured()[0])
-    assert "separate CAs" in cas
-    assert "the WAL is in /wal" in wal
+    assert cas == Code("adopt-separate-cas")
+    assert wal == Code("adopt-wal-apart", wal="/wal")
 
 
 @pytest.mark.parametrize(
@@ -232,7 +236,7 @@ def test_a_data_directory_that_holds_other_files_is_an_obstacle(proc):
     assert problems(*discover.configured()) == []
     (data / "postgres").mkdir()
     (problem,) = problems(*discover.configured())
-    assert f"{data} also holds postgres" in problem
+    assert problem == Code("adopt-data-directory-shared", data_dir=str(data), others="postgres")
 
 
 @pytest.mark.parametrize("text", ["word", '{"password": "word"}'])

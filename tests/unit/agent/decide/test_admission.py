@@ -21,6 +21,7 @@ from etcd_component.agent.decide.joining import Observed
 from etcd_component.agent.lifecycle.learner import entries_behind
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.operations.verdict import Refuse
+from tests.unit.helpers.codes import Code
 
 HERE = Observed("etcd-3", "etcd", "/data/etcd", "https://c:2380")
 
@@ -64,18 +65,32 @@ def test_admission_depends_on_the_existing_member_entry(
 
 
 @pytest.mark.parametrize(
-    ("observed", "own", "text"),
+    ("observed", "own", "refusal"),
     [
-        (HERE, OWN, "it is member 3 of the cluster"),
-        (replace(HERE, founders="x=y"), OWN, "set etcd_rejoin on this host to 1 "),
-        (replace(HERE, rejoin=4, rejoin_done=4), OWN, "set etcd_rejoin on this host to 5 "),
-        (replace(HERE, repair=1), None, "etcd_repair does not join members"),
+        (
+            HERE,
+            OWN,
+            Code("member-data-lost", id=3, number=1).saying(
+                "it is member 3 of the cluster",
+                "A member is never removed automatically",
+                "set etcd_rejoin on this host to 1 ",
+            ),
+        ),
+        (replace(HERE, founders="x=y"), OWN, Code("member-data-lost", number=1)),
+        (replace(HERE, rejoin=4, rejoin_done=4), OWN, Code("member-data-lost", number=5)),
+        (
+            replace(HERE, repair=1),
+            None,
+            Code("repair-of-non-member").saying("etcd_repair does not join members"),
+        ),
     ],
 )
-def test_admission_is_refused_with_a_fix(observed: Observed, own: Member | None, text: str) -> None:
+def test_admission_is_refused_with_a_fix(
+    observed: Observed, own: Member | None, refusal: Code
+) -> None:
     decision = decide_admission(observed, own)
     assert isinstance(decision, Refuse)
-    assert text in decision.reason
+    assert decision == refusal
 
 
 @pytest.mark.parametrize(
@@ -111,7 +126,9 @@ def test_a_counter_that_a_new_host_inherits_disarms_no_alarm(observed, own, is_n
 def test_voter_cannot_become_a_learner() -> None:
     decision = decide_role("etcd-3", "voter", wants_learner=True)
     assert isinstance(decision, Refuse)
-    assert "etcd-3 is a voter, and etcd cannot demote a voter to a learner" in decision.reason
+    assert decision.reason == Code("voter-demotion", name="etcd-3").saying(
+        "etcd-3 is a voter, and etcd cannot demote a voter to a learner"
+    )
 
 
 def test_unstarted_learners_missing_from_the_inventory_are_abandoned() -> None:
@@ -156,32 +173,55 @@ def test_removal_needs_a_quorum_of_healthy_other_voters(
 
 def test_objection_to_removal_names_unhealthy_members_and_a_fix() -> None:
     of_two = objection_to_removal("etcd-2", 2, 0, ["etcd-1"])
-    assert (
-        "2 of 2 voters must be healthy without it, but 0 are (unhealthy: etcd-1). A clus" in of_two
+    assert of_two == Code("rejoin-without-quorum").saying(
+        "2 of 2 voters must be healthy without it, but 0 are (unhealthy: etcd-1). A clus",
+        "A cluster of 2 cannot lose a voter: restore a snapshot",
     )
-    assert "A cluster of 2 cannot lose a voter: restore a snapshot" in of_two
     of_three = objection_to_removal("etcd-2", 3, 1, ["etcd-1", "etcd-3"])
-    assert "(unhealthy: etcd-1 etcd-3). Start the other members" in of_three
-    assert "but 1 are. Start" in objection_to_removal("etcd-2", 3, 1, [])
-    assert "cannot be read" in objection_to_removal("etcd-2", 0, 0, [])
+    assert of_three == Code("rejoin-without-quorum").saying(
+        "(unhealthy: etcd-1 etcd-3). Start the other members"
+    )
+    assert objection_to_removal("etcd-2", 3, 1, []) == Code(
+        "rejoin-without-quorum", healthy=1, unhealthy="", fix=of_three.values["fix"]
+    )
+    assert objection_to_removal("etcd-2", 0, 0, []) == Code("rejoin-without-member-list").saying(
+        "cannot be read"
+    )
 
 
 @pytest.mark.parametrize(
-    ("own", "highest", "crash", "text"),
+    ("own", "highest", "crash", "reason"),
     [
         ("ab", 5, "tocommit(12)", ""),
         ("", 9, "", ""),
-        ("ab", 10, "", "it has entries up to 10, the others only up to 9"),
-        ("cd", 5, "", "another cluster (cd; the others are in ab)"),
-        ("ab", 9, "entry 5 conflict with committed entry", "reset to an older copy"),
+        (
+            "ab",
+            10,
+            "",
+            Code("kept-data-ahead", highest=10, theirs=9).saying(
+                "it has entries up to 10, the others only up to 9"
+            ),
+        ),
+        (
+            "cd",
+            5,
+            "",
+            Code("kept-data-of-another-cluster", own_cluster="cd", their_cluster="ab").saying(
+                "another cluster (cd; the others are in ab)"
+            ),
+        ),
+        (
+            "ab",
+            9,
+            "entry 5 conflict with committed entry",
+            Code("kept-data-conflicts").saying("reset to an older copy"),
+        ),
     ],
 )
 def test_writes_missing_on_other_members_are_reported(
-    own: str, highest: int, crash: str, text: str
+    own: str, highest: int, crash: str, reason: Code | str
 ) -> None:
-    output = writes_only_here(own, "ab", highest, 9, crash)
-    assert text in output
-    assert bool(output) is bool(text)
+    assert writes_only_here(own, "ab", highest, 9, crash) == reason
 
 
 @pytest.mark.parametrize(

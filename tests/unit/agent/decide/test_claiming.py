@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, steps
 from etcd_component.agent.decide.claiming import (
     Held,
     MachineUse,
@@ -16,6 +17,7 @@ from etcd_component.agent.decide.claiming import (
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
 from tests.unit.agent.claims import HERE, MINE, OTHER
+from tests.unit.helpers.codes import Code
 
 LOST = Held("etcd", "etcd-1")
 """The claim is missing, but the configuration exists."""
@@ -61,32 +63,45 @@ def test_command_for_the_installed_instance_proceeds(
     assert verdict(installed, instance, owner, removes=removes) == Proceed()
 
 
+STATUS, REPAIR = [Command("etcd-cluster status")], [Edit("etcd_repair", EditKind.RAISE), UP]
 REFUSED = [
-    (HERE, "etcd-9", MINE, "holds etcd-1 of cluster etcd, not etcd-9", "restore etcd_seq"),
-    (HERE, "etcd-9", "", "holds etcd-1 of cluster etcd, not etcd-9", "restore etcd_seq"),
-    (HERE, "etcd-1", OTHER, "of another stack's cluster etcd, not etcd-1", "use the stack that"),
-    (HERE, "", OTHER, "of another stack's cluster etcd, not one of this stack", "use the stack"),
-    (LOST, "etcd-1", MINE, "no stack has claimed, not etcd-1", "etcd_repair on the host of etcd-1"),
-    (
-        LOST,
-        "",
-        MINE,
-        "no stack has claimed, not one of this stack",
-        "raise etcd_repair on its host",
-    ),
-    (NOTHING, "etcd-1", MINE, "no instance of cluster etcd, not etcd-1", "`etcd-cluster status`"),
-    (NOTHING, "etcd-1", "", "no instance of cluster etcd, not etcd-1", "`etcd-cluster status`"),
+    (HERE, "etcd-9", MINE, [Action.DECIDE]),
+    (HERE, "etcd-9", "", [Action.DECIDE]),
+    (HERE, "etcd-1", OTHER, [Action.OTHER]),
+    (HERE, "", OTHER, [Action.OTHER]),
+    (LOST, "etcd-1", MINE, REPAIR),
+    (LOST, "", MINE, REPAIR),
+    (NOTHING, "etcd-1", MINE, STATUS),
+    (NOTHING, "etcd-1", "", STATUS),
 ]
 
 
-@pytest.mark.parametrize(("installed", "instance", "owner", "problem", "fix"), REFUSED)
+@pytest.mark.parametrize(("installed", "instance", "owner", "fix"), REFUSED)
 def test_change_of_another_instance_is_refused_with_a_fix(
-    installed: Held, instance: str, owner: str, problem: str, fix: str
+    installed: Held, instance: str, owner: str, fix: list[object]
 ) -> None:
     result = verdict(installed, instance, owner)
     assert isinstance(result, Refuse)
-    assert f"{problem}; no changes were made. Fix: " in result.reason
-    assert fix in result.reason.partition("Fix: ")[2]
+    wanted = instance or "one of this stack"
+    assert result == Code("wrong-instance", described=installed.described(owner), instance=wanted)
+    assert [getattr(step, "action", step) for step in steps(result.reason)] == fix
+
+
+@pytest.mark.parametrize(
+    ("installed", "instance", "owner", "problem", "fix"),
+    [
+        (HERE, "etcd-9", MINE, "holds etcd-1 of cluster etcd, not etcd-9", "restore etcd_seq"),
+        (HERE, "etcd-1", OTHER, "not etcd-1", "use the stack that"),
+        (LOST, "etcd-1", MINE, "not etcd-1", "etcd_repair on the host of etcd-1"),
+        (LOST, "", MINE, "not one of this stack", "raise etcd_repair on its host"),
+        (NOTHING, "etcd-1", MINE, "not etcd-1", "`etcd-cluster status`"),
+    ],
+)
+def test_words_of_that_refusal_with_each_fix(
+    installed: Held, instance: str, owner: str, problem: str, fix: str
+) -> None:
+    reason = verdict(installed, instance, owner).reason
+    assert fix in reason.partition(f"{problem}; no changes were made. Fix: ")[2]
 
 
 @pytest.mark.parametrize(
@@ -96,25 +111,29 @@ def test_change_of_another_instance_is_refused_with_a_fix(
             HERE,
             "etcd-9",
             MINE,
-            "etcd-9 is not on this machine, which holds etcd-1 of cluster etcd.",
+            Code("instance-not-here").worded(
+                "etcd-9 is not on this machine, which holds etcd-1 of cluster etcd. Nothing was"
+                " removed"
+            ),
         ),
-        (HERE, "etcd-1", OTHER, "which holds etcd-1 of another stack's cluster etcd."),
-        (HERE, "", OTHER, "etcd is not on this machine"),
-        (LOST, "etcd-1", MINE, "which no stack has claimed."),
-        (NOTHING, "etcd-1", MINE, "which holds no instance of cluster etcd."),
+        (HERE, "etcd-1", OTHER, Code("instance-not-here", described=HERE.described(OTHER))),
+        (HERE, "", OTHER, Code("instance-not-here", instance="etcd")),
+        (LOST, "etcd-1", MINE, Code("instance-not-here", described=LOST.described(MINE))),
+        (NOTHING, "etcd-1", MINE, Code("instance-not-here", described=NOTHING.described(MINE))),
     ],
 )
 def test_removal_of_another_instance_changes_nothing(
-    installed: Held, instance: str, owner: str, reason: str
+    installed: Held, instance: str, owner: str, reason: Code
 ) -> None:
     result = verdict(installed, instance, owner, removes=True)
     assert isinstance(result, LeaveAlone)
-    assert reason in result.reason
-    assert result.reason.endswith(" Nothing was removed")
+    assert result == reason
 
 
 def test_manual_removal_of_another_instance_is_refused() -> None:
-    assert isinstance(verdict(HERE, "etcd-9", "", removes=True), Refuse)
+    result = verdict(HERE, "etcd-9", "", removes=True)
+    assert isinstance(result, Refuse)
+    assert result == Code("wrong-instance")
 
 
 def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> None:
@@ -146,7 +165,9 @@ def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: Mac
 def test_machine_of_another_stack_is_occupied(name: str, occupant: MachineUse) -> None:
     result = holding(HERE, name, OTHER, occupant)
     assert isinstance(result, MachineFinding)
-    assert result.problem == ("etcd-1 belongs to another stack (or the state of this one was lost)")
+    assert result == Code("state-is-lost", name="etcd-1").worded(
+        "etcd-1 belongs to another stack (or the state of this one was lost)"
+    )
     assert "uninstall --cluster etcd --name etcd-1 --remove-data --yes`" in result.fix
 
 
@@ -171,7 +192,9 @@ def test_machine_of_a_possible_member_is_occupied(
 ) -> None:
     result = holding(HERE, "etcd-2", owner, occupant)
     assert isinstance(result, MachineFinding)
-    assert result.problem == "this machine holds etcd-1 of cluster etcd, not etcd-2"
+    assert result == Code("machine-occupied").worded(
+        "this machine holds etcd-1 of cluster etcd, not etcd-2"
+    )
     assert result.fix.startswith("restore etcd_seq on its host; to replace etcd-1, ")
     # An active member must leave the cluster first, so no uninstall is suggested.
     assert ("uninstall" in result.fix) == uninstalls
@@ -187,21 +210,40 @@ NEIGHBOUR = "other-1 of cluster other"
     [
         ((2579, 2580), "/srv/etcd", []),
         ((2579, 2580), "/data/etcd2", []),
-        ((2379, 2580), "/srv/etcd", ["the port 2379 is claimed by other-1 of cluster other"]),
-        ((2480, 2379), "/srv/etcd", ["the port 2379", "the port 2480"]),
-        ((2579, 2580), "/data/etcd", ["is /data/etcd, which cannot be shared with /given"]),
-        ((2579, 2580), "/data/etcd/sub", ["which cannot be shared"]),
-        ((2579, 2580), "/data", ["which cannot be shared"]),
+        (
+            (2379, 2580),
+            "/srv/etcd",
+            [
+                Code("port-claimed").worded(
+                    "the port 2379 is claimed by other-1 of cluster other on this machine"
+                )
+            ],
+        ),
+        (
+            (2480, 2379),
+            "/srv/etcd",
+            [Code("port-claimed", port=2379), Code("port-claimed", port=2480)],
+        ),
+        (
+            (2579, 2580),
+            "/data/etcd",
+            [
+                Code("data-directory-shared").worded(
+                    "the data directory of other-1 of cluster other is /data/etcd, which cannot be"
+                    " shared with /given"
+                )
+            ],
+        ),
+        ((2579, 2580), "/data/etcd/sub", [Code("data-directory-shared")]),
+        ((2579, 2580), "/data", [Code("data-directory-shared")]),
     ],
 )
 def test_ports_and_data_directory_of_another_cluster_are_conflicts(
-    ports: tuple[int, int], real: str, problems: list[str]
+    ports: tuple[int, int], real: str, problems: list[Code]
 ) -> None:
     result = port_conflicts(NEIGHBOUR, (2379, 2480), ports)
     result += data_conflicts(NEIGHBOUR, "/data/etcd", "/given", real)
-    assert len(result) == len(problems)
-    for finding, problem in zip(result, problems, strict=True):
-        assert problem in finding.problem
+    assert result == problems
 
 
 def test_claim_without_a_data_directory_conflicts_with_none() -> None:
@@ -209,31 +251,38 @@ def test_claim_without_a_data_directory_conflicts_with_none() -> None:
 
 
 DATA_OWNER = {"cluster": "etcd", "name": "etcd-3", "owner": MINE}
+WHOSE = "etcd-3 of cluster etcd"
+
+
+def data_of(whose: str) -> Code:
+    return Code("data-of-another-instance", directory="/r", whose=whose)
 
 
 @pytest.mark.parametrize(
     ("record", "has_member", "owner", "problem"),
     [
-        ({}, True, MINE, "/r is not empty and does not belong to this instance"),
-        (DATA_OWNER, False, MINE, "/r is not empty and does not belong to this instance"),
-        (DATA_OWNER, True, MINE, "/r holds the data of etcd-3 of cluster etcd"),
-        (DATA_OWNER, True, "", "/r holds the data of etcd-3 of cluster etcd"),
         (
-            DATA_OWNER,
+            {},
             True,
-            OTHER,
-            "/r holds the data of etcd-3 of cluster etcd of another stack",
+            MINE,
+            Code("data-directory-not-empty").worded(
+                "/r is not empty and does not belong to this instance"
+            ),
         ),
+        (DATA_OWNER, False, MINE, Code("data-directory-not-empty", directory="/r")),
+        (DATA_OWNER, True, MINE, data_of(WHOSE).worded(f"/r holds the data of {WHOSE}")),
+        (DATA_OWNER, True, "", data_of(WHOSE)),
+        (DATA_OWNER, True, OTHER, data_of(f"{WHOSE} of another stack (or one that was destroyed)")),
         (
             {**DATA_OWNER, "left": "2026-01-01"},
             True,
             MINE,
-            "/r holds the data of etcd-3 of cluster etcd, which has left the cluster",
+            data_of(f"{WHOSE}, which has left the cluster"),
         ),
     ],
 )
 def test_foreign_data_are_reported_with_their_instance(
-    record: dict[str, str], problem: str, owner: str, *, has_member: bool
+    record: dict[str, str], problem: Code, owner: str, *, has_member: bool
 ) -> None:
     result = foreign_data(record, has_member=has_member, real="/r", owner=owner)
-    assert result.problem.replace(" (or one that was destroyed)", "") == problem
+    assert result == problem

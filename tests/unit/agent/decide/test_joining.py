@@ -28,6 +28,7 @@ from etcd_component.agent.decide.peer_reports import (
 )
 from etcd_component.shared.members.peer import Peer
 from etcd_component.shared.operations.verdict import Refuse
+from tests.unit.helpers.codes import Code
 
 ONE, TWO, THREE = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
 FOUNDERS = ",".join(f"{peer.name}={peer.url}" for peer in (ONE, TWO, THREE))
@@ -128,51 +129,60 @@ def test_join_decision(observed: Observed, decision: Decision) -> None:
     [
         (
             replace(DATA, has_membership=False),
-            ["/data/etcd contains a member that etcd-node did not create"],
+            Code("unmanaged-member-data", data="/data/etcd").saying(
+                "/data/etcd contains a member that etcd-node did not create"
+            ),
         ),
         (
             replace(DATA, has_membership=False, rejoin=1),
-            ["that etcd-node did not create"],
+            Code("unmanaged-member-data"),
         ),
         (
             after_waiting(FOUNDER, has_left=True, has_joined=True),
-            [
+            Code("bootstrap-after-leaving").saying(
                 "etcd-1 has left cluster etcd, and no other member answers:\n  - etcd-2 at",
                 "must not bootstrap the cluster again",
-            ],
+            ),
         ),
-        (after_waiting(FOUNDER, PeerReports(), has_left=True), ["\n  - it was the last member\n"]),
+        (
+            after_waiting(FOUNDER, PeerReports(), has_left=True),
+            Code("bootstrap-after-leaving", lines="\n  - it was the last member"),
+        ),
         (
             after_waiting(FOUNDER, has_joined=True, has_begun=True),
-            [
+            Code("data-lost-without-peers").saying(
                 "etcd-1 has lost its data: /data/etcd is empty, but it was a member before",
                 f"\n  - etcd-2 at {TWO.url}: not-running\n  - etcd-3 at {THREE.url}: forming\n",
-            ],
+            ),
         ),
         (
             after_waiting(FOUNDER, PeerReports(), has_joined=True),
-            ["and it was the only member. Restore a backup with etcd_restore"],
+            Code("only-member-data-lost").saying(
+                "and it was the only member. Restore a backup with etcd_restore"
+            ),
         ),
         (
             after_waiting(INSTANCE, PeerReports(), names_peers=False, knows_peers=False, rejoin=3),
-            ["it was wiped or replaced", "set etcd_rejoin on this host to 4"],
+            Code("machine-wiped", number=4).saying(
+                "it was wiped or replaced", "set etcd_rejoin on this host to 4"
+            ),
         ),
         (
             after_waiting(INSTANCE, PeerReports()),
-            ["is not one of the founders", "- no peer is known\n"],
+            Code("not-a-founder", lines="\n  - no peer is known"),
         ),
-        (after_waiting(INSTANCE, names_peers=False), ["is not one of the founders"]),
-        (after_waiting(INSTANCE, knows_peers=False), ["is not one of the founders"]),
+        (after_waiting(INSTANCE, names_peers=False), Code("not-a-founder")),
+        (after_waiting(INSTANCE, knows_peers=False), Code("not-a-founder")),
         (
             after_waiting(INSTANCE, has_begun=True),
-            [
+            Code("not-a-founder").saying(
                 "etcd-1 is not one of the founders of cluster etcd",
                 "must not bootstrap a second cluster",
-            ],
+            ),
         ),
         (
             after_waiting(replace(INSTANCE, founders=f"{TWO.name}={TWO.url}"), names_peers=False),
-            ["is not one of the founders"],
+            Code("not-a-founder"),
         ),
         (
             after_waiting(
@@ -180,58 +190,62 @@ def test_join_decision(observed: Observed, decision: Decision) -> None:
                 names_peers=False,
                 knows_peers=False,
             ),
-            ["is not one of the founders"],
+            Code("not-a-founder"),
         ),
         (
             after_waiting(replace(INSTANCE, founders=f"{ONE.name}={ONE.url}0")),
-            ["is not one of the founders"],
+            Code("not-a-founder"),
         ),
         (
             after_waiting(replace(FOUNDER, name="etcd-9")),
-            ["etcd-9 is not one of the founders"],
+            Code("not-a-founder", name="etcd-9"),
         ),
         (
             after_waiting(replace(FOUNDER, peer_url="https://10.0.0.9:2380")),
-            ["is not one of the founders"],
+            Code("not-a-founder"),
         ),
         (
             after_waiting(FOUNDER, has_begun=True),
-            [
+            Code("founder-data-lost").saying(
                 "started as a founder before",
                 f"\n  - etcd-2 at {TWO.url}: not-running\n",
                 "delete /etc/etcd/etcd/identity",
-            ],
+            ),
         ),
-        (after_waiting(FOUNDER, PeerReports(), has_begun=True), ["\n  - it is the only founder\n"]),
+        (
+            after_waiting(FOUNDER, PeerReports(), has_begun=True),
+            Code("founder-data-lost", lines="\n  - it is the only founder"),
+        ),
         (
             after_waiting(FOUNDER, was_joining=True),
-            [
+            Code("join-without-peers").saying(
                 "etcd-1 was joining cluster etcd, but no member answers:\n  - etcd-2 at",
                 "must not bootstrap a second cluster",
-            ],
+            ),
         ),
         (
             after_waiting(FOUNDER, peer_reports(UNREACHABLE, NOT_RUNNING)),
-            [
+            Code("bootstrap-peers-unreachable").saying(
                 "cannot bootstrap the cluster while these members do not answer",
                 f"second cluster:\n  - etcd-2 at {TWO.url}: unreachable (no route)\n  Start",
-            ],
+            ),
         ),
         (
             after_waiting(FOUNDER, peer_reports(NOT_RUNNING)),
-            [f"etcd-1 cannot bootstrap the cluster: etcd-3 at {THREE.url} is a founder too"],
+            Code("founder-not-checked", founder="etcd-3").saying(
+                f"etcd-1 cannot bootstrap the cluster: etcd-3 at {THREE.url} is a founder too"
+            ),
         ),
         (
             after_waiting(replace(FOUNDER, founders=f"{FOUNDERS},nonsense")),
-            ["the list of founders cannot be read"],
+            Code("founders-unreadable").saying("the list of founders cannot be read"),
         ),
     ],
 )
-def test_join_refusal_explains_the_reason(observed: Observed, expected: list[str]) -> None:
+def test_join_refusal_explains_the_reason(observed: Observed, expected: Code) -> None:
     decision = decide(observed)
     assert isinstance(decision, Refuse)
-    for text in expected:
-        assert text in decision.reason
+    assert decision == expected
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from etcd_component.shared.operations.verdict import Proceed, Refuse
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.leaving import THREE, Others, leave_without
+from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd.observed import with_health
 
 if TYPE_CHECKING:
@@ -52,33 +53,34 @@ def test_leaving_member_asks_known_voters() -> None:
 def test_only_voter_cannot_leave_while_learners_remain() -> None:
     result = how_to_leave(replace(ALONE, learners_only=True, peers=("x",)))
     assert isinstance(result, Refuse)
-    assert "it is the only voter" in result.reason
+    assert result == Code("leave-of-only-voter").saying("it is the only voter")
 
 
 def test_member_cannot_leave_when_no_other_member_answers() -> None:
     line = "  - etcd-2 at https://m2:2380: not-running"
     result = how_to_leave(replace(ALONE, peers=(line,)))
     assert isinstance(result, Refuse)
-    assert "no other member answers" in result.reason
-    assert line in result.reason
+    assert result == Code("leave-without-peers", lines=line).saying("no other member answers", line)
 
 
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [
-        ({}, "it is the only member"),
-        ({"answers": False}, "it is the only member"),
-        ({"peers_noted": False}, "it is the only member"),
+        ({}, Code("leave-of-only-member").saying("it is the only member")),
+        ({"answers": False}, Code("leave-of-only-member")),
+        ({"peers_noted": False}, Code("leave-of-only-member")),
         (
             {"answers": False, "peers_noted": False},
-            "/etc/etcd/etcd/peers, the list of the other members, is missing",
+            Code("leave-without-peer-list", peers_file=ALONE.peers_file).saying(
+                "/etc/etcd/etcd/peers, the list of the other members, is missing"
+            ),
         ),
     ],
 )
-def test_only_member_cannot_leave(changes: dict[str, bool], reason: str) -> None:
+def test_only_member_cannot_leave(changes: dict[str, bool], reason: Code) -> None:
     result = how_to_leave(replace(ALONE, **changes))  # type: ignore[arg-type]
     assert isinstance(result, Refuse)
-    assert reason in result.reason
+    assert result == reason
 
 
 @pytest.mark.parametrize("answers", [True, False])
@@ -122,7 +124,9 @@ def test_voter_may_leave_only_if_remaining_voters_keep_quorum(
 
 
 def test_only_voter_must_promote_a_learner_before_it_leaves() -> None:
-    assert leave(ObservedMember.of(member(1)), other_members(0, 0, learners=2)) == Refuse(
+    result = leave(ObservedMember.of(member(1)), other_members(0, 0, learners=2))
+    assert isinstance(result, Refuse)
+    assert result == Code("leave-before-promotion").worded(
         "it is the only voter; promote a learner first"
     )
 
@@ -133,7 +137,9 @@ def test_learner_may_always_leave() -> None:
 
 def test_leave_refusal_names_unhealthy_voters() -> None:
     others = with_health({member(2): True, member(3): False, member(4, started=False): False})
-    assert leave(ObservedMember.of(member(1)), others) == Refuse(
+    result = leave(ObservedMember.of(member(1)), others)
+    assert isinstance(result, Refuse)
+    assert result == Code("leave-breaks-quorum").worded(
         "2 of the 3 remaining voters must be healthy, but only 1 are (unhealthy: etcd-3 4 (never"
         " started)); start them first"
     )
@@ -178,7 +184,9 @@ def test_lost_learner_does_not_count_for_quorum(
 
 
 def test_removal_refusal_states_missing_voters() -> None:
-    assert remove_lost(ObservedMember.of(member(1)), other_members(1, 2)) == Refuse(
+    result = remove_lost(ObservedMember.of(member(1)), other_members(1, 2))
+    assert isinstance(result, Refuse)
+    assert result == Code("removal-without-quorum").worded(
         "3 of 4 voters must be healthy, but only 1 are"
     )
 
@@ -250,7 +258,7 @@ def test_member_without_list_of_peers_cannot_leave(
     machine: Machine, monkeypatch: pytest.MonkeyPatch, missing: set[str]
 ) -> None:
     machine.have_data()
-    with pytest.raises(Refusal, match="the list of the other members, is missing"):
+    with refuses("leave-without-peer-list"):
         leave_without(machine, monkeypatch, missing, {})
 
 

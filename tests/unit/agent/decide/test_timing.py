@@ -7,6 +7,7 @@ from etcd_component.advice.remedy import steps
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.agent.decide.timing import Timing, objection
 from tests.unit.conftest import PRIVATE_KEY
+from tests.unit.helpers.codes import Code
 
 DEFAULT = Timing(100, 1000)
 
@@ -16,12 +17,13 @@ DEFAULT = Timing(100, 1000)
 )
 def test_round_trip_may_take_a_heartbeat_and_a_tenth_of_the_timeout(timing, limit) -> None:
     assert objection(timing, {"etcd-2": limit}) == ""
-    assert f"allow at most {limit} ms" in objection(timing, {"etcd-2": limit + 0.1})
+    assert objection(timing, {"etcd-2": limit + 0.1}) == Code("round-trip-too-long", limit=limit)
 
 
 def test_warning_names_the_slow_peers_and_advises_for_the_slowest() -> None:
     text = objection(DEFAULT, {"etcd-2": 0.3, "etcd-3": 110, "etcd-4": 151.26})
     assert text.startswith("a round trip takes 110.0 ms to etcd-3 and 151.3 ms to etcd-4, but")
+    assert "allow at most 100 ms" in text
     assert "etcd_heartbeat_interval: 200 and etcd_election_timeout: 2000" in text
     assert "`heartbeat_interval=200` and `election_timeout=2000`" in in_argument_terms(text)
 

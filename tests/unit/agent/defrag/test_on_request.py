@@ -12,6 +12,7 @@ from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.defrag.full_member import FULL, IN_USE, LOADED, SIZE
 from tests.unit.agent.fake_cluster import UNIT, listed
+from tests.unit.helpers.codes import Code
 
 pytestmark = pytest.mark.usefixtures("joined")
 
@@ -38,28 +39,33 @@ def test_the_leadership_returns_to_its_zone(etcd, joined):
     assert etcd.changes == ["transfer-leadership 2", "defragment", "transfer-leadership 1"]
 
 
-TROUBLES = {
-    "etcd-3 does not answer": lambda etcd: etcd.down.add(3),
-    "etcd-3 has no leader": lambda etcd: etcd.metrics[3].update(etcd_server_has_leader=0),
-    "etcd-3 is being defragmented": lambda etcd: etcd.metrics[3].update(
-        etcd_disk_defrag_inflight=1
+def lose_leader(etcd):
+    etcd.metrics[3].update(etcd_server_has_leader=0)
+
+
+NO_LEADER = Code("defrag-voter-without-leader", name="etcd-3")
+TROUBLES = [
+    (Code("defrag-voter-unreachable", name="etcd-3"), lambda etcd: etcd.down.add(3)),
+    (NO_LEADER, lose_leader),
+    (
+        Code("defrag-in-progress", name="etcd-3"),
+        lambda etcd: etcd.metrics[3].update(etcd_disk_defrag_inflight=1),
     ),
-    "etcd-3 .*not ready": lambda etcd: etcd.answer("/readyz", "failed", at=3),
-}
+    (Code("member-not-ready", name="etcd-3"), lambda etcd: etcd.answer("/readyz", "failed", at=3)),
+]
 
 
-@pytest.mark.parametrize("trouble", TROUBLES)
-def test_a_cluster_in_trouble_gets_no_more_work(etcd, trouble):
-    TROUBLES[trouble](etcd)
+@pytest.mark.parametrize(("trouble", "cause"), TROUBLES)
+def test_a_cluster_in_trouble_gets_no_more_work(etcd, trouble, cause):
+    cause(etcd)
     etcd.after(LOADED, lambda: etcd.changes.append("read the database"))
     etcd.refuses("defrag", trouble, compact_to=5)
 
 
 @pytest.mark.parametrize("revision", [0, 5])
 def test_trouble_that_begins_while_the_database_is_read_is_noticed(etcd, revision):
-    trouble = "etcd-3 has no leader"
-    etcd.after(LOADED, lambda: TROUBLES[trouble](etcd))
-    etcd.refuses("defrag", trouble, compact_to=revision)
+    etcd.after(LOADED, lambda: lose_leader(etcd))
+    etcd.refuses("defrag", NO_LEADER, compact_to=revision)
 
 
 def test_a_member_is_not_paused_during_the_turn_of_another(etcd):
@@ -75,7 +81,7 @@ def test_a_member_is_not_paused_if_no_majority_confirms_its_turn(etcd):
 def test_a_member_is_not_paused_if_its_turn_expires_during_the_handover(etcd):
     etcd.leader = 1
     etcd.after("transfer-leadership 2", lambda: etcd.sleep(VALIDITY))
-    etcd.refuses("defrag", "not confirmed", after=["transfer-leadership 2"])
+    etcd.refuses("defrag", Code("turn-not-confirmed"), after=["transfer-leadership 2"])
 
 
 def test_a_member_that_its_cluster_does_not_list_is_refused(etcd):
@@ -177,7 +183,7 @@ def test_no_restart_is_preferred_with_a_configuration_that_was_edited_by_hand(et
 
 def test_a_member_that_has_not_announced_itself_is_refused(etcd):
     etcd.members[1] = listed(1, started=False)
-    etcd.refuses("defrag", "not a running member")
+    etcd.refuses("defrag", Code("defrag-of-non-member"))
 
 
 def test_a_node_without_the_timer_keeps_no_record(etcd):

@@ -16,6 +16,7 @@ from etcd_component.shared.machine import paths
 from tests.unit.agent.claims import claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.install.archives import entry, pack
+from tests.unit.helpers.codes import Code
 
 NEW = "3.6.18"
 
@@ -170,7 +171,7 @@ def test_program_that_was_replaced_after_its_check_is_not_installed(adopting):
     program = adopting.root / "usr/bin/etcd"
     adopting.answer(str(program), program.read_text())
     adopting.install(program, f"etcd Version: {NEW}\n")
-    adopting.refuses(install("package", VERSION), "cannot be copied")
+    adopting.refuses(install("package", VERSION), Code("programs-not-copyable"))
 
 
 def test_later_release_is_installed_without_running_the_former_programs(adopting):
@@ -218,4 +219,6 @@ def test_release_is_installed_before_the_instance_is_configured(system):
 
 
 def test_missing_preinstalled_etcd_is_named(joined):
-    joined.refuses(install("preinstalled"), "this machine has no etcd, but")
+    joined.refuses(
+        install("preinstalled"), Code("preinstalled-version-differs", installed="no etcd")
+    )

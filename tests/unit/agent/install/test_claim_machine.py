@@ -21,6 +21,7 @@ from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.claims import PACKAGED_ONLY, claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd import running
 
 
@@ -60,35 +61,50 @@ def neighbour(node, port, data):
     node.write(Paths("events").claim, str(other))
 
 
-FAULTS = {
-    "systemd is not the init system": lambda it: (it.root / "run/systemd/system").rmdir(),
-    "these programs are missing: useradd": lambda it: it.missing.add("useradd"),
-    "no release for the architecture": lambda it: setattr(it, "architecture", "riscv64"),
-    "the peer port 2380 is in use": lambda it: it.ports.update({2380: "`nginx`"}),
-    "port 2379 is claimed by events-1": lambda it: neighbour(it, 2379, it.root / "events"),
-    "cannot be shared": lambda it: neighbour(it, 2479, it.data),
-    "which holds snapshots": lambda it: it.data.symlink_to(paths.SNAPSHOTS),
-    "data is not a directory": lambda it: it.write(it.data, ""),
-    "is not empty": lambda it: it.write(it.data / "PG_VERSION", "17"),
-    "our etcd.service would replace it": lambda it: it.write(it.paths.unit_file, THEIR_UNIT),
-    "our etcd_fence.service would": lambda it: it.write(it.paths.fence_unit_file, THEIR_UNIT),
-    "patroni.service": lambda it: it.machine.add_patroni("ConflictedBy"),
-    "which is hidden from etcd": lambda it: it.data.symlink_to(it.home / "data"),
-    "opt/etcd is not a directory": lambda it: it.write(paths.SOFTWARE, ""),
-    "is mounted with noexec": lambda it: it.mount(it.root / "usr", options="noexec"),
-    "the user etcd has the ID 0": lambda it: it.add_user("etcd", uid=0),
-    "would change how": lambda it: it.write(paths.UNITS / f"{UNIT}.d/a.conf", THEIR_UNIT),
-    "data, but it is not mounted": lambda it: it.lose_disk(it.data),
-    "only 511 MiB are free": lambda it: setattr(it, "free_mib", 511),
-    "is empty after a reboot": lambda it: it.mount(it.root, "tmpfs"),
-    "every user can write to": lambda it: it.home.chmod(0o777),
-}
-"""What is wrong with a machine, by the words of its finding."""
+FAULTS = [
+    ("systemd is not the init system", lambda it: (it.root / "run/systemd/system").rmdir()),
+    (
+        Code("programs-missing", missing="useradd").saying("these programs are missing: useradd"),
+        lambda it: it.missing.add("useradd"),
+    ),
+    ("no release for the architecture", lambda it: setattr(it, "architecture", "riscv64")),
+    ("the peer port 2380 is in use", lambda it: it.ports.update({2380: "`nginx`"})),
+    (
+        Code("port-claimed", port=2379, other="events-1 of cluster events"),
+        lambda it: neighbour(it, 2379, it.root / "events"),
+    ),
+    (Code("data-directory-shared"), lambda it: neighbour(it, 2479, it.data)),
+    ("which holds snapshots", lambda it: it.data.symlink_to(paths.SNAPSHOTS)),
+    ("data is not a directory", lambda it: it.write(it.data, "")),
+    (Code("data-directory-not-empty"), lambda it: it.write(it.data / "PG_VERSION", "17")),
+    (
+        Code("unit-file-unmanaged", unit="etcd.service"),
+        lambda it: it.write(it.paths.unit_file, THEIR_UNIT),
+    ),
+    (
+        Code("unit-file-unmanaged", unit="etcd_fence.service"),
+        lambda it: it.write(it.paths.fence_unit_file, THEIR_UNIT),
+    ),
+    ("patroni.service", lambda it: it.machine.add_patroni("ConflictedBy")),
+    ("which is hidden from etcd", lambda it: it.data.symlink_to(it.home / "data")),
+    ("opt/etcd is not a directory", lambda it: it.write(paths.SOFTWARE, "")),
+    (Code("noexec-mount"), lambda it: it.mount(it.root / "usr", options="noexec")),
+    ("the user etcd has the ID 0", lambda it: it.add_user("etcd", uid=0)),
+    (
+        Code("drop-in-changes-start"),
+        lambda it: it.write(paths.UNITS / f"{UNIT}.d/a.conf", THEIR_UNIT),
+    ),
+    ("data, but it is not mounted", lambda it: it.lose_disk(it.data)),
+    ("only 511 MiB are free", lambda it: setattr(it, "free_mib", 511)),
+    ("is empty after a reboot", lambda it: it.mount(it.root, "tmpfs")),
+    ("every user can write to", lambda it: it.home.chmod(0o777)),
+]
+"""What is wrong with a machine, by the code or the words of its finding."""
 
 
-@pytest.mark.parametrize("message", FAULTS)
-def test_machine_with_a_fault_is_not_claimed(system, message):
-    FAULTS[message](system)
+@pytest.mark.parametrize(("message", "cause"), FAULTS)
+def test_machine_with_a_fault_is_not_claimed(system, message, cause):
+    cause(system)
     system.refuses(claim(system, "--method upload"), message)
 
 
@@ -109,7 +125,9 @@ def test_machine_whose_fapolicyd_denies_etcd_is_not_claimed(system, machine):
 
 def test_machine_is_not_claimed_for_a_package_that_would_stop_another_etcd(system):
     system.write(system.paths.unit_file, THEIR_UNIT)
-    system.refuses(claim(system, "--cluster events --method package"), "the package would stop")
+    system.refuses(
+        claim(system, "--cluster events --method package"), Code("package-stops-other-etcd")
+    )
 
 
 def findings(node, options=""):
@@ -207,7 +225,7 @@ def test_member_whose_data_directory_leads_elsewhere_is_not_claimed(joined):
     joined.data.symlink_to(other)
     joined.refuses(claim(joined), "restore the link or the mount")
     joined.lose_disk(other)
-    joined.refuses(claim(joined), "other, but it is not mounted")
+    joined.refuses(claim(joined), Code("disk-not-mounted", point=str(other)))
 
 
 def test_corrected_attempt_does_not_delete_files_in_its_former_directory(joined, etcd):
@@ -246,7 +264,7 @@ def test_adoption_needs_a_cluster_id(system):
 
 
 def test_adoption_needs_a_running_etcd(system):
-    system.refuses(claim(system, ADOPT), "no etcd")
+    system.refuses(claim(system, ADOPT), Code("adopt-no-etcd").saying("no etcd runs"))
 
 
 def test_member_of_another_cluster_is_not_adopted(system, found):
@@ -261,7 +279,7 @@ def test_unhealthy_member_is_not_adopted(system, found):
 def test_adoption_writes_through_no_link_of_the_former_user(system, found):
     paths.CONFIGURATIONS.mkdir(parents=True)
     system.paths.etc.symlink_to(system.home)
-    system.refuses(claim(system, ADOPT), "is a link or does not belong to root")
+    system.refuses(claim(system, ADOPT), Code("directory-not-of-root"))
 
 
 @pytest.mark.root
@@ -280,7 +298,7 @@ def test_member_is_not_taken_over_for_another_cluster(joined, found):
 
 def test_former_stack_cannot_take_its_member_back(joined, found):
     joined.run(claim(joined, f"{ADOPT} --owner new"))
-    joined.refuses(claim(joined, ADOPT), "another stack has adopted cluster etcd from this one")
+    joined.refuses(claim(joined, ADOPT), Code("stack-superseded", cluster="etcd"))
 
 
 def test_member_that_another_stack_is_adopting_is_not_inspected(joined, monkeypatch):

@@ -26,6 +26,7 @@ from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 from tests.unit.agent.installed import settings_with
+from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd import databases
 
 
@@ -236,7 +237,9 @@ def test_empty_file_is_not_installed(joined, name):
 
 
 def test_configuration_of_another_member_is_not_installed(joined):
-    joined.refuses("config", "cannot change its name", declared(joined, name="etcd-7"))
+    joined.refuses(
+        "config", Code("joined-member-setting-changed", key="name"), declared(joined, name="etcd-7")
+    )
 
 
 def test_configuration_of_the_next_minor_version_needs_all_members(joined, etcd):
@@ -253,14 +256,14 @@ def test_member_keeps_its_configuration_until_it_changes_its_minor_version(joine
 def test_quota_below_the_database_is_only_installed_for_a_restore(joined):
     databases.write_member(joined.data / "member")
     lower = declared(joined, quota_backend_bytes="4096")
-    joined.refuses("config", "the cluster would refuse writes", lower)
+    joined.refuses("config", Code("quota-below-database"), lower)
     joined.run("config --restored 1", lower)
     assert "quota-backend-bytes: 4096\n" in joined.paths.configuration.read_text()
 
 
 def test_restore_is_refused_before_any_stop_if_the_data_cannot_be_moved(joined):
     joined.mount(joined.data / "member/wal")
-    joined.refuses("config --restored 1", "because a disk is mounted at", declared(joined))
+    joined.refuses("config --restored 1", Code("mount-within-data"), declared(joined))
 
 
 def test_former_unit_is_unchanged_until_the_switch(joined):
@@ -293,7 +296,7 @@ def test_move_changes_the_address_but_not_the_name(machine):
     markers.begin_move(machine.paths, "10.0.0.1")
     moved = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.5:2380")
     configure._refuse_another_member(machine.paths, node_state.read(machine.paths), moved, None)
-    with pytest.raises(Refusal, match="cannot change its name"):
+    with refuses("joined-member-setting-changed", key="name"):
         configure._refuse_another_member(
             machine.paths, node_state.read(machine.paths), settings_with(machine, name="two"), None
         )

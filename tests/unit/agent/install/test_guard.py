@@ -20,6 +20,7 @@ from etcd_component.shared.machine import paths
 from tests.processes import needs_proc
 from tests.unit.agent.command_lines import parsed, refusal
 from tests.unit.agent.installed import member
+from tests.unit.helpers.codes import Code, refuses
 
 __all__ = ["member"]
 
@@ -52,7 +53,7 @@ def begin_restore(node):
 @pytest.mark.parametrize("line", ["leave", "leave --yes", "uninstall --yes", "guard --remove"])
 def test_safeguard_refuses_every_removal_until_it_is_off(node, line):
     run("guard --safeguard")
-    assert "protected by etcd_safeguard" in refusal(line)
+    assert refusal(line) == Code("safeguard-set").saying("protected by etcd_safeguard")
     run("guard")
     assert refusal(line) == ""
 
@@ -68,7 +69,9 @@ def test_damaged_guard_file_counts_as_the_safeguard(node):
 def test_member_is_only_uninstalled_by_a_destroy_which_keeps_a_snapshot(node, prepare, capsys):
     run("guard")
     prepare(node)
-    assert "has not left its cluster" in refusal("uninstall --remove-data")
+    assert refusal("uninstall --remove-data") == Code("uninstall-of-member").saying(
+        "has not left its cluster"
+    )
 
     run("guard --remove")
     run("uninstall --remove-data")
@@ -269,7 +272,7 @@ def test_removal_check_believes_the_cluster_over_the_files_of_the_node(node, mon
     node.configure("initial-cluster-state: existing\n")
     node.have_data()
     monkeypatch.setattr(guard, "is_listed_by_peers", lambda *_: True)
-    with pytest.raises(Refusal, match="has not left its cluster"):
+    with refuses("partial-destroy-of-member"):
         run("removal-check")
 
 
@@ -284,7 +287,7 @@ def test_fence_keeps_its_list_through_a_refused_destroy_until_the_stack_forgets_
 def test_destroy_without_the_disk_for_the_snapshot_leaves_the_guard(joined):
     joined.run("guard")
     joined.lose_disk(paths.FINAL_SNAPSHOTS)
-    joined.refuses("guard --remove", "is not mounted")
+    joined.refuses("guard --remove", Code("disk-not-mounted"))
 
 
 def test_destroy_without_space_for_the_snapshot_leaves_the_guard(joined):
@@ -308,4 +311,4 @@ def test_destroy_gives_the_member_of_an_unfinished_takeover_back(joined, etcd, l
 def test_listed_member_of_an_interrupted_join_is_not_uninstalled(joined):
     joined.run("guard")
     markers.note_membership(joined.paths, "initial-cluster-state: existing\n")
-    joined.refuses("uninstall --owner ours --remove-data", "has not left its cluster")
+    joined.refuses("uninstall --owner ours --remove-data", Code("uninstall-of-member"))

@@ -18,6 +18,7 @@ from etcd_component.shared.machine.owner_file import OWNER_FILE
 from tests.unit.agent.adopting import FORMER, HAND_BACK, adopted
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_system import THEIR_UNIT
+from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd import running
 
 __all__ = ["adopted"]
@@ -72,7 +73,12 @@ def test_member_is_not_handed_back_during_a_move(adopted):
 def test_former_files_are_unchanged_if_the_data_is_lost(adopted, etcd):
     adopted.write(adopted.paths.pki / "ca.crt", running.OTHER_CA.pem)
     etcd.lose_data()
-    adopted.refuses(HAND_BACK, "could bootstrap a new cluster")
+    adopted.refuses(
+        HAND_BACK,
+        Code("former-unit-without-data").saying(
+            "holds no member of the cluster", "could bootstrap a new cluster"
+        ),
+    )
 
 
 def test_member_is_not_handed_back_to_another_minor_version(adopted):
@@ -92,7 +98,10 @@ def test_hand_back_does_not_stop_patroni(adopted):
 
 def test_member_is_not_handed_back_while_another_is_down(adopted, etcd):
     etcd.down.add(3)
-    adopted.refuses(HAND_BACK, "could lose its quorum; not ready: etcd-3")
+    adopted.refuses(
+        HAND_BACK,
+        Code("voter-is-down", waiting="etcd-3").saying("could lose its quorum; not ready: etcd-3"),
+    )
 
 
 def test_member_is_not_handed_back_in_the_turn_of_another(adopted, etcd):
@@ -103,7 +112,12 @@ def test_member_is_not_handed_back_in_the_turn_of_another(adopted, etcd):
 def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
     # The trial of the former certificate comes between the health check and the stop.
     etcd.after("/readyz", lambda: etcd.after("/version", lambda: etcd.sleep(100)))
-    adopted.refuses(HAND_BACK, "its turn to stop or pause was not confirmed")
+    adopted.refuses(
+        HAND_BACK,
+        Code("turn-not-confirmed").saying(
+            "its turn to stop or pause was not confirmed by a majority"
+        ),
+    )
 
 
 def test_member_returns_to_our_unit_if_the_former_one_fails(adopted, etcd):
@@ -198,7 +212,7 @@ def test_failed_hand_back_leaves_pigstys_files_as_they_were(adopted, etcd, were_
     if were_provided:
         adopted.run("pigsty-paths")
     etcd.crashing.add(FORMER)
-    with pytest.raises(Refusal, match="does not become ready under its former unit"):
+    with refuses("hand-back-not-ready"):
         adopted.run(HAND_BACK)
     assert (paths.CONFIGURATIONS / "server.key").exists() is were_provided
 

@@ -17,6 +17,7 @@ from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.pki import certificates
 from tests.unit.agent.fake_cluster import ROOT
 from tests.unit.agent.installed import as_input
+from tests.unit.helpers.codes import Code
 
 HOLD = Hold(("pg", "old"), ("old",), ("a", "0b"))
 LOGINS = f'{ROOT}\n{{"name": "pg", "password": "new"}}\n'
@@ -138,4 +139,4 @@ def test_no_interim_user_is_made_without_roles_to_copy(node, etcd, writes):
 
 @pytest.mark.parametrize("kind", ["user", "role"])
 def test_root_is_not_retired(node, kind):
-    node.refuses(f"retire --{kind} root", "is built in")
+    node.refuses(f"retire --{kind} root", Code("root-is-built-in", kind=kind))

@@ -22,6 +22,7 @@ from etcd_component.shared.io.output import Refusal
 from tests.unit.agent import fake_cluster
 from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
+from tests.unit.helpers.codes import Code
 
 
 def add(client: FakeClient, seconds: float, peers: str = "") -> None:
@@ -136,7 +137,7 @@ def test_a_new_instance_joins_as_a_learner_and_is_promoted(new):
 
 def test_a_founder_does_not_bootstrap_while_another_is_unreachable(new):
     new.answer("/version", ConnectTimeout("no connection"))
-    new.refuses("join", "could create a second cluster", peers=PEERS, founders=FOUNDERS)
+    new.refuses("join", Code("bootstrap-peers-unreachable"), peers=PEERS, founders=FOUNDERS)
 
 
 def test_a_founder_that_waits_for_the_others_asks_for_no_promotion(new):
@@ -157,7 +158,7 @@ def test_data_that_a_cluster_of_other_founders_depends_on_is_kept(etcd):
 
 def test_a_member_that_lost_its_data_is_replaced_only_on_request(etcd):
     etcd.lose_data()
-    etcd.refuses("join", "A member is never removed automatically")
+    etcd.refuses("join", Code("member-data-lost"))
     etcd.run("join", rejoin=1)
     assert etcd.changes == ["remove 1", *JOINS]
 
@@ -165,12 +166,12 @@ def test_a_member_that_lost_its_data_is_replaced_only_on_request(etcd):
 def test_a_former_member_is_not_removed_without_a_quorum_of_the_others(etcd):
     etcd.lose_data()
     etcd.down = {3}
-    etcd.refuses("join", "cannot be removed and rejoined", rejoin=1)
+    etcd.refuses("join", Code("rejoin-without-quorum"), rejoin=1)
 
 
 def test_an_instance_with_another_minor_version_is_not_added(new):
     new.install("3.7.3")
-    new.refuses("join", "but the cluster runs 3.6.16", peers=PEERS, version="3.7.3")
+    new.refuses("join", Code("join-during-upgrade", there="3.6.16"), peers=PEERS, version="3.7.3")
 
 
 @pytest.mark.parametrize(
@@ -239,7 +240,7 @@ def test_a_learner_is_not_promoted_without_a_leader(new):
 
 
 def test_a_voter_is_not_reported_as_a_learner(etcd):
-    etcd.refuses("join", "cannot demote a voter", learner=True)
+    etcd.refuses("join", Code("voter-demotion"), learner=True)
 
 
 def test_a_member_that_missed_a_restore_is_not_started_while_a_peer_is_silent(etcd):
@@ -253,7 +254,7 @@ def test_a_member_that_a_restore_has_stopped_stays_so_beside_the_restored_cluste
     etcd.running.clear()
     markers.note_stopped_for_restore(etcd.paths)
     del etcd.members[1]
-    etcd.refuses("join", "already serves the restored data", peers=PEERS, restored=1)
+    etcd.refuses("join", Code("revert-of-serving-restore"), peers=PEERS, restored=1)
 
 
 def test_an_instance_that_is_listed_already_removes_no_other_learner(new):

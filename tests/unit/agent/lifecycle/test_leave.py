@@ -4,6 +4,7 @@ import pytest
 
 from etcd_component.agent.member.installation import config_file
 from tests.unit.agent.fake_cluster import listed
+from tests.unit.helpers.codes import Code
 
 
 def test_a_member_is_removed_before_it_stops_for_good(etcd):
@@ -41,7 +42,7 @@ def test_a_member_stays_if_patroni_would_stop_with_it(etcd, listing):
 
 def test_the_only_member_stays(etcd):
     etcd.members = {1: listed(1)}
-    etcd.refuses("leave", "it is the only member")
+    etcd.refuses("leave", Code("leave-of-only-member"))
 
 
 def test_a_member_with_an_unreadable_member_list_stays(etcd):
@@ -59,7 +60,7 @@ def test_a_member_stays_if_the_others_have_no_quorum_without_it(etcd, runs):
     etcd.down = {3}
     if not runs:
         etcd.running.clear()
-    etcd.refuses("leave", "2 of the 2 remaining voters must be healthy")
+    etcd.refuses("leave", Code("leave-breaks-quorum", quorum=2, remaining=2))
 
 
 @pytest.mark.parametrize("down", [set(), {3}])
@@ -70,12 +71,12 @@ def test_a_member_stays_while_another_has_the_turn(etcd, down):
 
 def test_a_member_stays_if_no_majority_grants_its_turn(etcd):
     etcd.fail("lease/keepalive")
-    etcd.refuses("leave", "not confirmed by a majority")
+    etcd.refuses("leave", Code("turn-not-confirmed"))
 
 
 def test_a_member_stays_once_its_turn_has_expired(etcd):
     etcd.stalls_while = "being removed from the cluster"
-    etcd.refuses("leave", "not confirmed by a majority")
+    etcd.refuses("leave", Code("turn-not-confirmed"))
 
 
 def test_a_member_that_is_down_needs_neither_the_turn_nor_a_handover(etcd):
@@ -122,7 +123,7 @@ def test_a_member_that_stays_keeps_the_configuration_of_its_version(etcd):
     before = etcd.paths.configuration.read_text()
     etcd.paths.settings.write_text(f"{etcd.paths.settings.read_text()}of-the-next-version: true\n")
     etcd.down = {3}
-    etcd.refuses("leave", "remaining voters must be healthy")
+    etcd.refuses("leave", Code("leave-breaks-quorum"))
     assert etcd.paths.configuration.read_text() == before
 
 

@@ -19,6 +19,7 @@ from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import Code
 
 __all__ = ["machine"]
 
@@ -173,7 +174,7 @@ def test_a_member_that_rejoins_is_not_started_without_data(moving):
 
 def test_a_move_starts_no_member_that_has_left(moving):
     markers.note_left(moving.paths, ())
-    moving.refuses("move-start", "has left its cluster", peers=MOVED)
+    moving.refuses("move-start", Code("start-after-leaving"), peers=MOVED)
 
 
 def test_a_member_keeps_running_while_another_has_the_turn(moving):
@@ -183,7 +184,7 @@ def test_a_member_keeps_running_while_another_has_the_turn(moving):
 
 def test_a_member_keeps_running_once_its_turn_has_expired(moving):
     moving.stalls_while = "stopping etcd"
-    moving.refuses("move-start", "not confirmed by a majority", peers=MOVED)
+    moving.refuses("move-start", Code("turn-not-confirmed"), peers=MOVED)
 
 
 @pytest.mark.parametrize(
@@ -203,7 +204,9 @@ def test_a_member_that_exits_is_not_reported_as_running(moving):
 
 def test_a_learner_is_not_announced_to_an_etcd_that_would_list_it_as_a_voter(moving):
     moving.members[1]["isLearner"], moving.versions[3] = True, "3.6.11"
-    moving.refuses("move", "would list it as a voter", peers=MOVED)
+    moving.refuses(
+        "move", Code("learner-peer-url-change").saying("would list it as a voter"), peers=MOVED
+    )
 
 
 def test_a_member_that_is_down_moves_while_another_has_the_turn(moving):

@@ -19,9 +19,9 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.members import Member
-from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import CLUSTER_ID
+from tests.unit.helpers.codes import Code, refused_as, refuses
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -154,14 +154,18 @@ def test_rejoin_is_refused_when_other_voters_lack_quorum(instance: Instance) -> 
     others = Others()
     others.led = {"https://10.0.0.1:2379", "https://10.0.0.3:2379"}
     check_refusal(
-        instance, others, r"2 of 3 voters must be healthy without it, but 1 are \(.*etcd-2\)"
+        instance,
+        others,
+        Code(
+            "rejoin-without-quorum", quorum=2, voters=3, healthy=1, unhealthy=" (unhealthy: etcd-2)"
+        ),
     )
 
 
 def test_rejoin_counts_unstarted_voter_as_unhealthy(instance: Instance) -> None:
     others = Others()
     others.members_there = (MEMBERS[0], Member(2, "", ("https://10.0.0.2:2380",), ()), MEMBERS[2])
-    check_refusal(instance, others, "2 of 3 voters must be healthy without it, but 1 are")
+    check_refusal(instance, others, Code("rejoin-without-quorum", quorum=2, voters=3, healthy=1))
 
 
 def test_rejoin_is_refused_with_a_quota_below_the_data_of_the_others(instance: Instance) -> None:
@@ -186,8 +190,8 @@ def test_rejoin_warns_of_entries_that_only_this_member_has(
     assert "it has entries up to 101, the others only up to 100" in capsys.readouterr().out
 
 
-def check_refusal(instance: Instance, others: Others, text: str) -> None:
-    with pytest.raises(Refusal, match=text):
+def check_refusal(instance: Instance, others: Others, expected: Code | str) -> None:
+    with refused_as(expected):
         set_aside(instance, others)
     assert instance.holds_member
     assert data_directory.state(instance.data) == "whole"
@@ -199,7 +203,7 @@ def test_no_rejoin_is_begun_while_a_disk_is_mounted_in_the_data(instance, monkey
     wal = host.Mount(str(instance.data / "member/wal"), "ext4", frozenset())
     monkeypatch.setattr(host, "mounts", lambda *_: [wal])
     before = node_state.read(instance.paths)
-    with pytest.raises(Refusal, match="a disk is mounted at"):
+    with refuses("mount-within-data"):
         set_aside(instance, Others())
     assert node_state.read(instance.paths) == before
 
@@ -280,7 +284,7 @@ def test_a_member_that_could_not_start_again_rejoins_on_request(etcd, doomed, ha
 @pytest.mark.parametrize(
     ("trouble", "value", "message"),
     [
-        ("down", {3}, "cannot be removed and rejoined"),
+        ("down", {3}, Code("rejoin-without-quorum")),
         ("turn_holder", "etcd-3", "still has the turn"),
         ("stalls_while", "moving the data aside", "keeps running"),
     ],
@@ -306,7 +310,7 @@ def test_a_member_that_serves_waits_for_one_that_is_down_in_its_turn(etcd, doome
 def test_a_member_that_serves_keeps_its_data_if_no_voter_confirms_its_turn(etcd, doomed):
     etcd.fail("lease/keepalive")
     before = etcd.state
-    etcd.refuses("join", "its turn to stop or pause was not confirmed", rejoin=1)
+    etcd.refuses("join", Code("turn-not-confirmed"), rejoin=1)
     assert etcd.state == before
 
 

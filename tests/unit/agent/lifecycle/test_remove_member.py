@@ -3,6 +3,7 @@
 import pytest
 
 from tests.unit.agent.fake_cluster import PEERS
+from tests.unit.helpers.codes import Code
 
 LOST = "etcd-3=https://10.0.0.3:2380"
 
@@ -27,7 +28,7 @@ def test_a_member_that_answers_at_either_address_stays(etcd, lost):
 
 def test_nothing_is_removed_without_a_quorum(etcd):
     etcd.down = {2, 3}
-    etcd.refuses("remove-member", "2 of 3 voters must be healthy", lost=LOST)
+    etcd.refuses("remove-member", Code("removal-without-quorum", quorum=2, voters=3), lost=LOST)
 
 
 def test_the_lost_member_is_not_asked_for_the_survivors(etcd):

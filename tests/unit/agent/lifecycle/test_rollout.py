@@ -25,6 +25,7 @@ from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession
+from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd.observed import answering
 
 if TYPE_CHECKING:
@@ -198,7 +199,7 @@ def test_member_is_not_restarted_if_no_successor_answers(steps: Steps) -> None:
     steps.passes = iter([LEADS] * 9)
     steps.session.error = AnswerTimeout("no answer in time")
     steps.session.statuses = {"https://one:2379": status_with_leader(OWN.id)}
-    with pytest.raises(Refusal, match="could not hand over to etcd-2: no answer in time"):
+    with refuses("leader-transfer-failed", successor="etcd-2", error=steps.session.error):
         steps.do()
     assert steps.performed == ["gate"] * 3
 
@@ -454,7 +455,7 @@ def test_a_member_of_a_former_unit_is_not_restarted(etcd):
 def test_a_member_that_has_left_is_not_started(etcd):
     etcd.running.clear()
     markers.note_left(etcd.paths, ())
-    etcd.refuses("rollout", "has left its cluster")
+    etcd.refuses("rollout", Code("start-after-leaving"))
 
 
 def test_a_member_is_not_restarted_while_another_is_down(etcd):
@@ -470,12 +471,12 @@ def test_a_member_is_not_restarted_while_another_has_the_turn(etcd, down):
 
 def test_a_member_is_not_restarted_if_no_majority_grants_its_turn(etcd):
     etcd.fail("lease/keepalive")
-    etcd.refuses("rollout", "not confirmed by a majority")
+    etcd.refuses("rollout", Code("turn-not-confirmed"))
 
 
 def test_a_member_is_not_restarted_once_its_turn_has_expired(etcd):
     etcd.leader, etcd.stalls_while = 1, "transferring the leadership"
-    etcd.refuses("rollout", "not confirmed by a majority", ["transfer-leadership 2"])
+    etcd.refuses("rollout", Code("turn-not-confirmed"), ["transfer-leadership 2"])
 
 
 def test_a_full_disk_ends_the_rollout_without_a_wait(etcd):
@@ -492,7 +493,7 @@ def test_a_member_is_not_restarted_while_nospace_cannot_be_checked(etcd):
 def test_a_member_without_its_settings_keeps_its_configuration(etcd):
     before = etcd.paths.configuration.read_text()
     etcd.paths.settings.unlink()
-    etcd.refuses("rollout", "settings.yaml is missing or empty")
+    etcd.refuses("rollout", Code("settings-file-missing", settings=etcd.paths.settings))
     assert etcd.paths.configuration.read_text() == before
 
 
@@ -503,7 +504,7 @@ def test_the_rollout_ends_at_a_member_that_does_not_come_back(etcd):
 
 def test_the_rollout_ends_at_a_member_that_is_no_longer_listed(etcd):
     etcd.after("restart", lambda: etcd.members.pop(1))
-    etcd.refuses("rollout", "is not in its own member list", ["restart"])
+    etcd.refuses("rollout", Code("not-listed-after-restart"), ["restart"])
 
 
 def test_the_rollout_ends_at_a_member_that_returns_no_member_list(etcd):
@@ -559,7 +560,7 @@ def test_a_repeated_rollout_still_waits_for_the_version_of_the_cluster(etcd):
     etcd.run("rollout")
     markers.begin_version_change(etcd.paths, "3.5.35", "")
     etcd.answer("/version", {"etcdserver": "3.6.16", "etcdcluster": "3.5.0"})
-    etcd.refuses("rollout", "the cluster is still at 3.5", ["restart"])
+    etcd.refuses("rollout", Code("cluster-version-unchanged", cluster_minor="3.5"), ["restart"])
     assert etcd.state.former_version
 
 

@@ -17,8 +17,8 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import WrongPassword
 from etcd_component.etcd_api.members import Member
-from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import Code, refuses
 
 __all__ = ["machine"]
 
@@ -92,7 +92,7 @@ def test_the_user_of_defragmentations_does_so_too(ensure, machine, capsys, backu
 
 @pytest.mark.parametrize("backup", [None, "outdated"])
 def test_no_member_restarts_for_it_while_another_is_down(ensure, machine, backup):
-    with pytest.raises(Refusal, match="could lose its quorum; not ready: etcd-3"):
+    with refuses("voter-is-down", waiting="etcd-3"):
         ensure(Etcd({"root": "lost", "etcd-backup": "b"}), backup)
     assert machine.systemctl_calls == []
 
@@ -160,7 +160,10 @@ def test_no_member_restarts_for_it_while_another_has_the_turn(lost, down):
 
 @pytest.mark.parametrize(
     ("request_", "message"),
-    [("/members", "does not return its member list"), ("lease/keepalive", "not confirmed")],
+    [
+        ("/members", "does not return its member list"),
+        ("lease/keepalive", Code("turn-not-confirmed")),
+    ],
 )
 def test_no_member_restarts_for_it_without_the_consent_of_the_others(lost, request_, message):
     lost.fail(request_)
@@ -169,7 +172,7 @@ def test_no_member_restarts_for_it_without_the_consent_of_the_others(lost, reque
 
 def test_no_member_restarts_for_it_once_its_turn_has_expired(lost):
     lost.stalls_while = "resetting root's password"
-    lost.refuses("join", "not confirmed by a majority", adopt="ab")
+    lost.refuses("join", Code("turn-not-confirmed"), adopt="ab")
 
 
 def test_a_failed_reset_is_reported_once_the_member_serves_again(lost):
@@ -179,7 +182,7 @@ def test_a_failed_reset_is_reported_once_the_member_serves_again(lost):
 
 def test_the_adoption_ends_if_the_others_do_not_see_the_member_again(lost):
     lost.is_connected = False
-    lost.refuses("join", "etcd-2 has no connection to it", RESETS, adopt="ab")
+    lost.refuses("join", Code("peer-not-connected", name="etcd-2"), RESETS, adopt="ab")
 
 
 def test_a_finished_takeover_resets_no_password(lost):

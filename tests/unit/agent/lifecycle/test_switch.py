@@ -16,6 +16,7 @@ from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import Code
 
 __all__ = ["machine", "switched"]
 
@@ -107,7 +108,7 @@ def test_a_member_that_does_not_serve_is_not_switched(claimed):
 
 def test_no_member_is_switched_while_another_is_down(claimed):
     claimed.down = {3}
-    stays_claimed(claimed, "could lose its quorum")
+    stays_claimed(claimed, Code("voter-is-down"))
 
 
 def test_no_member_is_switched_without_room_for_the_snapshot(claimed):
@@ -119,12 +120,12 @@ def test_no_member_is_switched_without_room_for_the_snapshot(claimed):
 def test_an_interrupted_exchange_stops_no_member_while_another_is_down(claimed, stage, unit):
     markers.note_adoption(claimed.paths, RECORD.at(stage))
     claimed.running, claimed.down = {unit}, {3}
-    claimed.refuses("join", "could lose its quorum")
+    claimed.refuses("join", Code("voter-is-down"))
 
 
 def test_no_member_is_switched_once_its_turn_has_expired(claimed):
     claimed.leader, claimed.stalls_while = 1, "transferring the leadership"
-    claimed.refuses("join", "not confirmed by a majority", ["transfer-leadership 2"])
+    claimed.refuses("join", Code("turn-not-confirmed"), ["transfer-leadership 2"])
 
 
 def test_a_member_that_fails_under_our_unit_is_put_back(claimed):
@@ -139,7 +140,7 @@ def test_a_member_is_put_back_if_our_unit_starts_another_program(claimed):
 
 def test_the_adoption_ends_if_the_others_do_not_see_the_switched_member(claimed):
     claimed.is_connected = False
-    claimed.refuses("join", "etcd-2 has no connection to it", SWITCHES)
+    claimed.refuses("join", Code("peer-not-connected", name="etcd-2"), SWITCHES)
 
 
 def test_a_member_that_our_unit_serves_already_is_not_restarted(claimed):
@@ -154,7 +155,7 @@ def test_an_interrupted_hand_back_ends_without_touching_the_former_etcd(claimed)
     markers.note_adoption(claimed.paths, replace(RECORD, stage=RETURNING, unit=UNIT))
     claimed.machine.write(claimed.paths.unit_file, "theirs")
     claimed.running, claimed.machine.command, claimed.down = {UNIT}, ["/usr/bin/etcd"], {3}
-    claimed.refuses("join", "could lose its quorum")
+    claimed.refuses("join", Code("voter-is-down"))
     assert claimed.paths.unit_file.read_text() == "theirs"
 
 
@@ -177,7 +178,7 @@ def test_a_unit_that_keeps_its_name_starts_at_boot_even_if_the_adoption_ends_ear
     claimed.running, claimed.enabled, claimed.machine.command = {UNIT}, {UNIT}, ["/usr/bin/etcd"]
     claimed.after("restart", claimed.machine.command.clear)
     claimed.is_connected = False
-    claimed.refuses("join", "has no connection to it", ["restart"])
+    claimed.refuses("join", Code("peer-not-connected"), ["restart"])
     assert claimed.enabled == {UNIT}
 
 

@@ -16,6 +16,7 @@ from etcd_component.agent.decide.monitor_claim import (
 from etcd_component.agent.monitor import client, content, serve, targets
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
+from tests.unit.helpers.codes import Code, refuses
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -66,10 +67,11 @@ def test_refusal_names_claim_of_foreign_monitor() -> None:
             decide_claim(holding, "ours", removes=True),
         )
         assert isinstance(refused, Refuse)
-        assert f"this machine holds {claim}" in refused.reason
+        assert refused == Code("monitor-not-owned").saying(f"this machine holds {claim}")
         assert isinstance(skipped, LeaveAlone)
-        assert f"which holds {claim}" in skipped.reason
-        assert "Nothing was removed" in skipped.reason
+        assert skipped == Code("monitor-not-here").saying(
+            f"which holds {claim}", "Nothing was removed"
+        )
 
 
 def test_manual_uninstall_requires_confirmation() -> None:
@@ -114,7 +116,7 @@ def test_file_names_outside_monitor_directory_are_refused(name: str) -> None:
 
 
 def test_end_marker_within_a_line_is_ignored() -> None:
-    with pytest.raises(Refusal, match="does not end with"):
+    with refuses("monitor-input-truncated"):
         content.parse("--- rules/a\nx\r--- end\n")
 
 

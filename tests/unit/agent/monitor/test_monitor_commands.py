@@ -14,6 +14,7 @@ from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.shared.machine.monitor_paths import ALERTS, STORE
 from etcd_component.shared.protocol.sections import join_sections
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.helpers.codes import Code
 
 
 @pytest.fixture
@@ -42,28 +43,31 @@ def claim(node, more=""):
 
 # ---- the claim
 
-FAULTS = {
-    "data, but it is not mounted": lambda it: it.lose_disk(it.data),
-    "these programs are missing: useradd": lambda it: it.missing.add("useradd"),
-    "has no apt-get": lambda it: it.missing.add("apt-get"),
-    "the monitor of another stack": lambda it: it.write(monitor_paths.OWNER, "theirs"),
-    "port 8428 is in use": lambda it: it.ports.update({8428: "`nginx`"}),
-    "port 8880 is in use": lambda it: it.ports.update({8880: ""}),
-    "cannot be resolved": lambda it: it.data.symlink_to(it.data),
-    "overlaps with the data": lambda it: it.write(it.paths.claim, f"real-data={it.data}/etcd"),
-    "is not a directory": lambda it: it.write(it.data, ""),
-    "is not empty": lambda it: it.write(it.data / "PG_VERSION", "17"),
-    "would replace it": lambda it: it.write(paths.UNITS / STORE, THEIR_UNIT),
-    "only 1023 MiB are free": lambda it: setattr(it, "free_mib", 1023),
-    "have no victoria-metrics": lambda it: it.answer("apt-cache", ""),
-    "which is older than": lambda it: it.answer("dpkg --compare-versions", status=1),
-}
-"""What is wrong with a machine, by the words of its finding."""
+FAULTS = [
+    ("data, but it is not mounted", lambda it: it.lose_disk(it.data)),
+    (Code("programs-missing", missing="useradd"), lambda it: it.missing.add("useradd")),
+    ("has no apt-get", lambda it: it.missing.add("apt-get")),
+    ("the monitor of another stack", lambda it: it.write(monitor_paths.OWNER, "theirs")),
+    ("port 8428 is in use", lambda it: it.ports.update({8428: "`nginx`"})),
+    ("port 8880 is in use", lambda it: it.ports.update({8880: ""})),
+    ("cannot be resolved", lambda it: it.data.symlink_to(it.data)),
+    (
+        Code("monitor-data-overlaps"),
+        lambda it: it.write(it.paths.claim, f"real-data={it.data}/etcd"),
+    ),
+    ("is not a directory", lambda it: it.write(it.data, "")),
+    ("is not empty", lambda it: it.write(it.data / "PG_VERSION", "17")),
+    (Code("unit-file-unmanaged"), lambda it: it.write(paths.UNITS / STORE, THEIR_UNIT)),
+    ("only 1023 MiB are free", lambda it: setattr(it, "free_mib", 1023)),
+    ("have no victoria-metrics", lambda it: it.answer("apt-cache", "")),
+    ("which is older than", lambda it: it.answer("dpkg --compare-versions", status=1)),
+]
+"""What is wrong with a machine, by the code or the words of its finding."""
 
 
-@pytest.mark.parametrize("message", FAULTS)
-def test_machine_with_a_fault_is_not_claimed(free, message):
-    FAULTS[message](free)
+@pytest.mark.parametrize(("message", "cause"), FAULTS)
+def test_machine_with_a_fault_is_not_claimed(free, message, cause):
+    cause(free)
     free.refuses(claim(free), message)
 
 
@@ -103,8 +107,12 @@ RULES = "--- rules/a.yml\ngroups: []\n--- end\n"
     [
         ("--kind rules", RULES, "no files of the kind `rules`"),
         ("--kind config", RULES, "needs --data"),
-        ("--kind secrets", "--- tls/ca.crt\nhalf", "does not end with"),
-        ("--kind secrets --owner theirs", RULES, "the monitor of another stack"),
+        ("--kind secrets", "--- tls/ca.crt\nhalf", Code("monitor-input-truncated")),
+        (
+            "--kind secrets --owner theirs",
+            RULES,
+            Code("monitor-not-owned", whose="the monitor of another stack"),
+        ),
     ],
 )
 def test_files_of_a_wrong_call_are_not_installed(monitor, options, stdin, message):
@@ -232,11 +240,11 @@ ERASE = "uninstall --owner ours --remove-data"
 @pytest.mark.parametrize("line", ["serve", ERASE])
 def test_nothing_starts_or_is_deleted_without_the_data_disk(monitor, line):
     monitor.lose_disk(monitor.data)
-    monitor.refuses(line, "is not mounted")
+    monitor.refuses(line, Code("disk-not-mounted"))
 
 
 def test_removal_by_hand_needs_a_confirmation(monitor):
-    monitor.refuses("uninstall --remove-data", "To confirm")
+    monitor.refuses("uninstall --remove-data", Code("monitor-uninstall-unconfirmed"))
 
 
 def test_removal_can_be_repeated(monitor):
@@ -301,7 +309,7 @@ def test_stack_can_finish_an_interrupted_removal(monitor, monkeypatch):
 
 
 def test_machine_is_not_claimed_without_a_data_directory(free):
-    free.refuses("claim --owner ours --listen 10.0.0.1", "needs --owner and --data")
+    free.refuses("claim --owner ours --listen 10.0.0.1", Code("monitor-claim-incomplete"))
 
 
 def test_unit_gets_no_drop_in_without_a_link(free):

@@ -17,6 +17,7 @@ from etcd_component.etcd_api.errors import ApiError, CertificateRefused, Connect
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.helpers.codes import refuses
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -134,7 +135,7 @@ def test_repair_skips_the_certificate_test_at_the_repaired_member(cluster: Clust
     assert cluster.try_certificate(ca("b"), repair=1) == [OTHER]
     # The other members never trusted a CA that was installed by hand.
     cluster.rejecting = frozenset([OTHER])
-    with pytest.raises(Refusal, match="accepts the current certificate but not the new one"):
+    with refuses("new-certificate-rejected"):
         cluster.try_certificate(ca("b"), repair=1)
 
 

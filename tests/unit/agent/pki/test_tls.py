@@ -24,6 +24,7 @@ from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.installed import as_input, install_tls
+from tests.unit.helpers.codes import Code
 
 __all__ = ["install_tls"]
 
@@ -269,7 +270,7 @@ def test_certificate_that_is_not_valid_yet_is_not_installed(joined):
     authority = Authority()
     early = new_files(authority)
     early["server_crt"] = redated(early["server_crt"], authority.key, age=-1, days=30)
-    joined.refuses("tls", "this machine's clock is behind", as_input(early))
+    joined.refuses("tls", Code("certificate-not-yet-valid"), as_input(early))
 
 
 def allow_logins(node, trusted):
@@ -297,7 +298,7 @@ def test_member_with_certificate_logins_gets_a_new_certificate_of_its_ca(joined,
 def test_ca_is_not_dropped_while_a_member_is_down(joined, etcd):
     joined.run("tls", as_input(new_files()))
     etcd.down.add(3)
-    joined.refuses("tls", "etcd-3 at .* may need it", as_input(new_files()))
+    joined.refuses("tls", Code("trusted-ca-dropped", peer="etcd-3"), as_input(new_files()))
 
 
 def test_new_certificate_restarts_no_member(joined):

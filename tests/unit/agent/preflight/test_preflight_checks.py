@@ -34,6 +34,7 @@ from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 from tests.unit.agent.claims import CLAIM, OPTIONS, subject
+from tests.unit.helpers.codes import Code
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -114,10 +115,14 @@ def test_claim_of_another_cluster_takes_its_ports_and_data(monkeypatch: pytest.M
     monkeypatch.setattr(ownership, "clusters", lambda: [*claims, "unclaimed"])
     monkeypatch.setattr(claim_file, "read", lambda paths: claims.get(paths.cluster))
     assert problems(ownership.other_claims(subject("/data"))) == [
-        "the port 2380 is claimed by other-1 of cluster other on this machine",
+        Code("port-claimed", port=2380, other="other-1 of cluster other"),
         (
-            "the data directory of other-1 of cluster other is /data/etcd, which cannot be shared"
-            " with /data"
+            Code(
+                "data-directory-shared",
+                other="other-1 of cluster other",
+                claimed="/data/etcd",
+                data="/data",
+            )
         ),
     ]
 
@@ -512,4 +517,4 @@ def test_owner_file_does_not_make_other_files_the_data_of_a_member(tmp_path, mon
     record = {"cluster": "etcd", "name": OPTIONS.name, "owner": OPTIONS.owner}
     monkeypatch.setattr(data_owner, "read", lambda _: record)
     (problem,) = problems(ownership.data(subject(tmp_path)))
-    assert "is not empty" in problem
+    assert problem == Code("data-directory-not-empty")

@@ -7,6 +7,7 @@ import pytest
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import AuthNotEnabled, NoLogin
 from etcd_component.shared.adoption.adoption_record import FINISHED, NodeAdoption
+from tests.unit.helpers.codes import Code
 
 ACCESS = "access --peers etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380"
 
@@ -39,10 +40,10 @@ def disable_authentication(etcd):
     ("line", "message"),
     [
         ("drop-user --name root", "user root is built in"),
-        ("drop-role --name root", "role root is built in"),
+        ("drop-role --name root", Code("root-is-built-in", kind="role")),
         ("drop-user --name a/b", "is not the name of a user"),
-        ("declare --role root", "role root is built in"),
-        ("declare --user root", "user root is built in"),
+        ("declare --role root", Code("root-is-built-in", kind="role")),
+        ("declare --user root", Code("root-is-built-in", kind="user")),
         ("declare --role app --user app", "the login of user app is missing"),
         ("declare --role-grant app read key /a", "needs --role app"),
         ("declare --user-role app reader", "needs --user app"),

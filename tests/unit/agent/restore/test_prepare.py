@@ -22,6 +22,7 @@ from etcd_component.shared.restore.restoring import first_revision, over_quota
 from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_programs import programs
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd import databases
 
 __all__ = ["machine", "programs"]
@@ -159,7 +160,11 @@ def test_data_that_cannot_be_scanned_is_refused_while_the_member_serves(node, et
 
 
 def test_a_restore_that_the_others_could_not_join_is_refused(node):
-    node.refuses(f"{FROM_FILE} --version 3.7.1 --peers {PEERS}", "could not join it", SECRETS)
+    node.refuses(
+        f"{FROM_FILE} --version 3.7.1 --peers {PEERS}",
+        Code("version-with-restore").saying("could not join it"),
+        SECRETS,
+    )
 
 
 def test_truncated_secrets_are_refused(node):

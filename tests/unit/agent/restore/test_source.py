@@ -25,6 +25,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore.sources import Entry, unreadable
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
+from tests.unit.helpers.codes import refuses
 from tests.unit.helpers.etcd import databases
 
 if TYPE_CHECKING:
@@ -184,11 +185,11 @@ def test_modified_backup_is_refused(stores: dict[str, MemoryStore], tmp_path: Pa
 
 def test_encrypted_backup_requires_its_key(stores: dict[str, MemoryStore], tmp_path: Path) -> None:
     add(stores["near"], NOW, encrypted=True)
-    with pytest.raises(Refusal, match="set its `passphrase` or `identity`"):
+    with pytest.raises(Refusal, match="is encrypted; set its `passphrase` or `identity`"):
         fetch(NAME, tmp_path)
     copied = tmp_path / "copied.db"
     copied.write_bytes(b"age-encryption.org/v1")
-    with pytest.raises(Refusal, match="is encrypted; set its"):
+    with refuses("backup-key-missing"):
         source.uploaded(copied, SECRETS, tmp_path)
     copied.write_bytes(b"a snapshot")
     assert source.uploaded(copied, SECRETS, tmp_path).file == copied

@@ -31,6 +31,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.helpers.codes import refuses
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -56,7 +57,7 @@ def test_switch_requires_prepared_data(machine: Machine) -> None:
     with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
         steps.switch(run("restore-switch", 2))
     markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0))
-    with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
+    with refuses("restore-not-prepared", number=2):
         steps.switch(run("restore-switch", 2))
     assert machine.systemctl_calls == []
 

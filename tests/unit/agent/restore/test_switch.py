@@ -17,6 +17,7 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore import patroni_keys
 from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.helpers.codes import refuses
 from tests.unit.helpers.etcd import databases
 
 SWITCH = "restore-switch --number 1"
@@ -185,7 +186,7 @@ def test_only_a_repeated_switch_scans_the_restored_data(joined, edits, database,
     scan = MagicMock(wraps=patroni_keys.read)
     monkeypatch.setattr(patroni_keys, "read", scan)
     edits.side_effect = ApiError("it fails")
-    with pytest.raises(Refusal, match="cannot replace"):
+    with refuses("patroni-keys-not-replaced"):
         joined.run(SWITCH)
     scan.assert_called_once_with(database)
     edits.side_effect = None

@@ -11,6 +11,7 @@ import pytest
 
 from etcd_component.agent.system import locking
 from etcd_component.shared.io.output import Refusal
+from tests.unit.helpers.codes import refuses
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -83,5 +84,5 @@ def test_no_lock_is_taken_in_a_file_or_a_directory_of_a_user(tmp_path, monkeypat
     else:
         (tmp_path / "locks").mkdir(0o700)
         os.chown(tmp_path / "locks", os.getuid() or 4242, -1)
-    with pytest.raises(Refusal, match="not a directory of root"):
+    with refuses("lock-directory-unsafe"):
         locking.hold(tmp_path, "etcd", "etcd-node", 1)

@@ -35,6 +35,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.status.collect.facts import parse
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import refuses
 
 __all__ = ["machine"]
 
@@ -260,7 +261,7 @@ def test_a_restore_with_a_mounted_wal_is_refused_before_any_member_stops(
     table.append(mount(instance.real / "member/wal"))
     run = run_of("config", restored=1)
     run._read.append("--- etcd.yaml\nname: etcd-1\n--- etcd.service\n[Unit]\n")
-    with pytest.raises(Refusal, match="because a disk is mounted at"):
+    with refuses("mount-within-data"):
         configure.run(run)
 
 

@@ -9,6 +9,7 @@ import pytest
 from etcd_component.agent.system import process, systemd
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import refuses
 
 __all__ = ["machine"]
 
@@ -106,7 +107,7 @@ def test_each_property_is_read_into_its_field(monkeypatch):
 
 def test_silence_of_systemd_is_not_taken_for_a_stopped_unit(machine):
     machine.unit = replace(machine.unit, active="")
-    with pytest.raises(Refusal, match="systemd does not report whether"):
+    with refuses("unit-state-unknown"):
         systemd.is_active("etcd.service")
 
 

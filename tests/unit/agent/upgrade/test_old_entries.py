@@ -16,6 +16,7 @@ from etcd_component.agent.upgrade.old_entries import (
 )
 from tests.unit.agent.fake_cluster import VERSION
 from tests.unit.agent.fake_etcd import instance
+from tests.unit.helpers.codes import Code
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -165,9 +166,9 @@ def test_3_7_is_not_started_while_the_applied_index_is_unknown(from_3_5):
 def test_the_second_restart_waits_until_the_others_see_the_member(from_3_5):
     write_raft_snapshot(from_3_5)
     from_3_5.is_connected = False
-    keeps_its_version(from_3_5, "etcd-2 has no connection to it", ["restart"])
+    keeps_its_version(from_3_5, Code("peer-not-connected", name="etcd-2"), ["restart"])
 
 
 def test_the_first_restart_needs_a_turn_that_has_not_expired(from_3_5):
     from_3_5.leader, from_3_5.stalls_while = 1, "transferring the leadership"
-    keeps_its_version(from_3_5, "not confirmed by a majority", ["transfer-leadership 2"])
+    keeps_its_version(from_3_5, Code("turn-not-confirmed"), ["transfer-leadership 2"])

@@ -24,6 +24,7 @@ from etcd_component.shared.members.version import Survey, VersionChange
 from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
+from tests.unit.helpers.codes import refuses
 from tests.unit.helpers.etcd.observed import answering
 
 if TYPE_CHECKING:
@@ -190,7 +191,7 @@ def test_check_refuses_unhealthy_or_too_old_members(machine: Machine) -> None:
         machine.check()
     machine.client.texts = dict(TEXTS)
     machine.runs("3.6.1")
-    with pytest.raises(Refusal, match=r"an upgrade to 3.7 requires 3.6.11 or later"):
+    with refuses("below-upgrade-floor", desired="3.7", floor="3.6.11"):
         machine.check()
 
 
@@ -419,7 +420,12 @@ def test_downgrade_is_skipped_if_data_format_is_already_older(machine: Machine) 
 
 def test_downgrade_waits_for_an_unfinished_upgrade(machine: Machine) -> None:
     machine.runs("3.7.3", "3.6.0", "3.6.0")
-    with pytest.raises(Refusal, match=r"the members run etcd 3.7, but the cluster is still at 3.6"):
+    with refuses(
+        "cluster-version-unchanged",
+        subject="etcd-1 is not restarted: the members",
+        desired="3.7",
+        cluster_minor="3.6",
+    ):
         begin_downgrade(machine, FakeSession(CLIENT))
 
 
@@ -479,7 +485,7 @@ def test_unknown_downgrade_state_is_an_error(machine: Machine) -> None:
     fake: Any = FakeSession(CLIENT, client=machine.client)
     with pytest.raises(Refusal, match="does not report whether a downgrade is in progress"):
         downgrade.call_off(machine.instance, fake)
-    with pytest.raises(Refusal, match="the cluster is still at"):
+    with refuses("cluster-version-unchanged"):
         downgrade.await_cluster_minor(machine.run(), machine.instance, machine.fake, "3.6", "all")
 
 

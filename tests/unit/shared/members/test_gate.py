@@ -20,6 +20,7 @@ from etcd_component.shared.members.gate import (
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
+from tests.unit.helpers.codes import Code
 from tests.unit.shared.members.views import STATUS, cluster_view, member, observed, with_voters_away
 
 MIB = 1 << 20
@@ -64,7 +65,7 @@ def test_leader_hands_over_to_lowest_numbered_member() -> None:
 def test_gate_passes_for_single_member_that_is_leader() -> None:
     view = cluster_view(reference=replace(STATUS, leader=1))
     assert gate_pass(view) == Pass(member(1), leads=True, successor=None)
-    assert wait_reason(cluster_view(reference=replace(STATUS, leader=0))) == "there is no leader"
+    assert wait_reason(cluster_view(reference=replace(STATUS, leader=0))) == Code("no-leader")
 
 
 @pytest.mark.parametrize(
@@ -72,34 +73,61 @@ def test_gate_passes_for_single_member_that_is_leader() -> None:
     [
         (
             {"others": None, "reference": BROKEN},
-            "https://10.0.0.1:2379 does not return its member list: broken",
+            Code("member-list-unavailable").worded(
+                "https://10.0.0.1:2379 does not return its member list: broken"
+            ),
         ),
-        ({"alarms": None, "reference": BROKEN}, "the alarms cannot be read: broken"),
-        ({"reference": BROKEN}, "https://10.0.0.1:2379 does not return its status: broken"),
-        ({"reference": observed(member(1), replace(STATUS, leader=0))}, "there is no leader"),
+        (
+            {"alarms": None, "reference": BROKEN},
+            Code("alarms-unavailable").worded("the alarms cannot be read: broken"),
+        ),
+        (
+            {"reference": BROKEN},
+            Code("status-unavailable").worded(
+                "https://10.0.0.1:2379 does not return its status: broken"
+            ),
+        ),
+        (
+            {"reference": observed(member(1), replace(STATUS, leader=0))},
+            Code("no-leader").worded("there is no leader"),
+        ),
         (
             {"own": None},
-            "https://10.0.0.1:2379 does not list etcd-1 as a member",
+            Code("not-in-member-list").worded(
+                "https://10.0.0.1:2379 does not list etcd-1 as a member"
+            ),
         ),
         # Another member was not observed.
         (
             {"others": (ObservedMember.of(member(2)), THREE)},
-            "etcd-2 at https://10.0.0.2:2379 does not answer: not queried",
+            Code(
+                "member-unreachable",
+                name="etcd-2",
+                address="https://10.0.0.2:2379",
+                error="not queried",
+            ),
         ),
         (
             {"others": (TWO, ObservedMember.of(member(3)))},
-            "etcd-3 at https://10.0.0.3:2379 does not answer: not queried",
+            Code(
+                "member-unreachable",
+                name="etcd-3",
+                address="https://10.0.0.3:2379",
+                error="not queried",
+            ),
         ),
     ],
 )
 def test_gate_waits_when_cluster_state_is_incomplete(
-    missing: dict[str, Any], expected: str
+    missing: dict[str, Any], expected: Code
 ) -> None:
     assert wait_reason(replace(HEALTHY, **missing)) == expected
 
 
 def test_gate_waits_when_member_list_is_empty() -> None:
-    assert "does not list etcd-1" in wait_reason(replace(HEALTHY, own=None, others=()))
+    assert wait_reason(replace(HEALTHY, own=None, others=())) == Code(
+        "not-in-member-list", name="etcd-1"
+    )
 
 
 @pytest.mark.parametrize(
@@ -107,36 +135,58 @@ def test_gate_waits_when_member_list_is_empty() -> None:
     [
         (
             observed(member(3, **UNSTARTED), None),
-            "member 3 at https://10.0.0.3:2380 never started",
+            Code("member-never-started").worded("member 3 at https://10.0.0.3:2380 never started"),
         ),
         (
             observed(member(3), None, error="connection refused"),
-            "etcd-3 at https://10.0.0.3:2379 does not answer: connection refused",
+            Code("member-unreachable").worded(
+                "etcd-3 at https://10.0.0.3:2379 does not answer: connection refused"
+            ),
         ),
         # A refused token is accepted from a learner, but not from a voter.
         (
             observed(member(3), None, error="invalid auth token", token_refused=True),
-            "etcd-3 at https://10.0.0.3:2379 does not answer: invalid auth token",
+            Code(
+                "member-unreachable",
+                name="etcd-3",
+                address="https://10.0.0.3:2379",
+                error="invalid auth token",
+            ),
         ),
-        (observed(member(3), replace(STATUS, cluster_id=78)), "etcd-3 is in another cluster"),
-        (observed(member(3), replace(STATUS, leader=3)), "etcd-3 follows another leader"),
-        (observed(member(3), replace(STATUS, leader=0)), "etcd-3 follows another leader"),
+        (
+            observed(member(3), replace(STATUS, cluster_id=78)),
+            Code("member-in-another-cluster").worded("etcd-3 is in another cluster"),
+        ),
+        (
+            observed(member(3), replace(STATUS, leader=3)),
+            Code("member-follows-another-leader").worded("etcd-3 follows another leader"),
+        ),
+        (
+            observed(member(3), replace(STATUS, leader=0)),
+            Code("member-follows-another-leader", name="etcd-3"),
+        ),
         (
             observed(member(3), replace(STATUS, errors=("etcdserver: no leader",))),
-            "etcd-3 reports: etcdserver: no leader",
+            Code("member-reports-error").worded("etcd-3 reports: etcdserver: no leader"),
         ),
         (
             observed(
                 member(3),
                 replace(STATUS, errors=("memberID:3 alarm:NOSPACE ", "memberID:3 alarm:CORRUPT ")),
             ),
-            "etcd-3 reports: memberID:3 alarm:CORRUPT ",
+            Code("member-reports-error", name="etcd-3", error="memberID:3 alarm:CORRUPT "),
         ),
-        (observed(member(3), replace(STATUS, applied=4000)), "etcd-3 is 1000 entries behind"),
-        (observed(member(3), healthy=False), "etcd-3 is not ready"),
+        (
+            observed(member(3), replace(STATUS, applied=4000)),
+            Code("member-lags").worded("etcd-3 is 1000 entries behind"),
+        ),
+        (
+            observed(member(3), healthy=False),
+            Code("member-not-ready").worded("etcd-3 is not ready"),
+        ),
     ],
 )
-def test_gate_waits_for_unhealthy_voter(third: ObservedMember, expected: str) -> None:
+def test_gate_waits_for_unhealthy_voter(third: ObservedMember, expected: Code) -> None:
     assert wait_reason(cluster_view(TWO, third)) == expected
     # The order of the members does not matter.
     assert wait_reason(cluster_view(third, TWO)) == expected
@@ -174,6 +224,7 @@ def view_with_alarms(*alarms: str, **changes: Any) -> View:
 def test_nospace_alarm_closes_gate_unless_quota_is_raised(quotas: dict[str, Any]) -> None:
     verdict = decide(view_with_alarms("NOSPACE", **quotas))
     assert isinstance(verdict, LacksSpace)
+    assert verdict == Code("nospace-alarm")
     assert verdict.reason.startswith("the alarm NOSPACE is raised: run `etcd-cluster defrag`; or")
     assert steps(verdict.reason)[0] == DEFRAG
     gate_pass(view_with_alarms("NOSPACE", quota=8999, desired_quota=9000))
@@ -187,8 +238,8 @@ def test_member_that_has_the_higher_quota_does_not_hold_it_back_from_the_others(
 
 def test_member_whose_disk_is_full_is_not_stopped_since_it_would_not_start_again() -> None:
     reason = wait_reason(cluster_view(TWO, THREE, has_full_disk=True))
-    assert (
-        reason == "the data disk of a member is full: free space or inodes on that disk"
+    assert reason == Code("data-disk-full").worded(
+        "the data disk of a member is full: free space or inodes on that disk"
         " [rule: data-disk-full]"
     )
 
@@ -220,6 +271,9 @@ def test_a_quota_that_is_lowered_below_the_database_closes_the_gate() -> None:
 
     verdict = decide(view(20 * MIB, 64))
     assert isinstance(verdict, LacksSpace)
+    assert verdict == Code("quota-below-database", size=20, desired=16).saying(
+        "the cluster would refuse writes"
+    )
     assert steps(verdict.reason) == (Edit("etcd_quota", "27MiB"),)
     assert isinstance(decide(view(15 * MIB + 1, 64)), LacksSpace)
     gate_pass(view(15 * MIB, 64))
@@ -228,7 +282,9 @@ def test_a_quota_that_is_lowered_below_the_database_closes_the_gate() -> None:
 
 
 def test_larger_quota_does_not_open_gate_for_corrupt_alarm() -> None:
-    expected = "the alarm CORRUPT is raised; `etcdctl alarm list` shows the member"
+    expected = Code("alarm-raised", kind="CORRUPT").worded(
+        "the alarm CORRUPT is raised; `etcdctl alarm list` shows the member"
+    )
     larger_quota: dict[str, Any] = {"quota": 8000, "desired_quota": 9000}
     assert wait_reason(view_with_alarms("CORRUPT", **larger_quota)) == expected
     assert wait_reason(view_with_alarms("NOSPACE", "CORRUPT", **larger_quota)) == expected
@@ -254,17 +310,34 @@ def test_learner_that_never_started_is_reported_as_abandoned() -> None:
         (observed(learner(), None, error="token", token_refused=True), ()),
         (
             observed(learner(), None, error="token", token_refused=True, healthy=False),
-            ("etcd-3 at https://10.0.0.3:2379 does not answer: token",),
+            (
+                Code(
+                    "member-unreachable",
+                    name="etcd-3",
+                    address="https://10.0.0.3:2379",
+                    error="token",
+                ),
+            ),
         ),
         (
             observed(learner(), None, error="away"),
-            ("etcd-3 at https://10.0.0.3:2379 does not answer: away",),
+            (
+                Code(
+                    "member-unreachable",
+                    name="etcd-3",
+                    address="https://10.0.0.3:2379",
+                    error="away",
+                ),
+            ),
         ),
-        (observed(learner(), replace(STATUS, applied=1)), ("etcd-3 is 4999 entries behind",)),
+        (
+            observed(learner(), replace(STATUS, applied=1)),
+            (Code("member-lags", name="etcd-3", lag=4999),),
+        ),
     ],
 )
 def test_learner_neither_closes_gate_nor_becomes_successor(
-    third: ObservedMember, unhealthy_learners: tuple[str, ...]
+    third: ObservedMember, unhealthy_learners: tuple[Code, ...]
 ) -> None:
     for view in (cluster_view(TWO, third), cluster_view(third, TWO)):
         assert gate_pass(view) == Pass(
@@ -276,9 +349,8 @@ def test_learner_neither_closes_gate_nor_becomes_successor(
 def test_gate_checks_all_voters_before_learner_restarts() -> None:
     own = member(1, is_learner=True)
     assert gate_pass(cluster_view(TWO, THREE, own=own)).own == own
-    assert (
-        wait_reason(cluster_view(TWO, observed(member(3), healthy=False), own=own))
-        == "etcd-3 is not ready"
+    assert wait_reason(cluster_view(TWO, observed(member(3), healthy=False), own=own)) == Code(
+        "member-not-ready", name="etcd-3"
     )
 
 
@@ -306,15 +378,20 @@ def test_successor_is_member_with_lowest_number(names: list[str], successor: str
         ([], ""),
         ([("etcd-2", 1), ("etcd-3", 2)], ""),
         ([("etcd-2", None), ("etcd-3", 1)], ""),
-        ([("etcd-2", 1), ("etcd-3", 0)], "etcd-3 has no connection to it"),
-        ([("etcd-2", None), ("etcd-3", 0)], "etcd-3 has no connection to it"),
+        (
+            [("etcd-2", 1), ("etcd-3", 0)],
+            Code("peer-not-connected").worded("etcd-3 has no connection to it"),
+        ),
+        ([("etcd-2", None), ("etcd-3", 0)], Code("peer-not-connected", name="etcd-3")),
         (
             [("etcd-2", None), ("etcd-3", None)],
-            "no other voter reports whether it has a connection to it",
+            Code("peer-connections-unknown").worded(
+                "no other voter reports whether it has a connection to it"
+            ),
         ),
     ],
 )
 def test_other_voters_must_be_connected_to_restarted_member(
-    streams: list[tuple[str, int | None]], expected: str
+    streams: list[tuple[str, int | None]], expected: Code | str
 ) -> None:
     assert connection_fault(streams) == expected

@@ -18,6 +18,12 @@ UNFIT = {
     "lagging": observed(member(4), replace(STATUS, applied=STATUS.applied - LAG)),
     "learner": observed(member(4, is_learner=True)),
 }
+CODES = {
+    "down": "member-unreachable",
+    "not ready": "member-not-ready",
+    "lagging": "member-lags",
+    "learner": "no-voter-in-zone",
+}
 
 
 @pytest.mark.parametrize(
@@ -36,7 +42,9 @@ def test_an_unfit_member_of_the_zone_is_passed_over(fault):
     assert candidates("etcd-4", "etcd-5") == [5]
     assert candidates("etcd-4") == [2, 3, 5, 6]
     assert choose_healthy([UNFIT[fault], OTHERS[2]], observed(member(1))).id == 5
-    assert isinstance(choose_healthy([UNFIT[fault]], observed(member(1))), Refuse)
+    refusal = choose_healthy([UNFIT[fault]], observed(member(1)))
+    assert isinstance(refusal, Refuse)
+    assert refusal.code == CODES[fault]
 
 
 def test_a_defragmentation_takes_the_smallest_file_among_the_candidates():

@@ -20,6 +20,7 @@ from etcd_component.shared.members.version import (
     survey_fault,
 )
 from etcd_component.shared.observation.member import ObservedMember
+from tests.unit.helpers.codes import Code
 from tests.unit.shared.members.views import surveyed, voter
 
 
@@ -96,11 +97,10 @@ def test_version_change_requires_a_different_minor_version() -> None:
 )
 def test_skipping_a_minor_version_is_refused(begin: str, desired: str, step: str) -> None:
     output = in_sentences(skip_objection(begin, desired))
-    assert output == (
+    words = (
         f"etcd changes by one minor version at a time. Set etcd_version to a {step} release first"
-        if step
-        else ""
     )
+    assert output == (Code("minor-version-skipped").worded(words) if step else "")
 
 
 def test_change_knows_its_direction_and_whether_it_started() -> None:
@@ -134,27 +134,30 @@ def test_change_knows_its_direction_and_whether_it_started() -> None:
     ("members", "expected"),
     [
         ((surveyed(1), surveyed(2)), ""),
-        ((), "no member reports its version"),
-        ((surveyed(1), surveyed(2, "")), "etcd-2 does not answer at https://10.0.0.2:2380"),
+        ((), Code("no-member-version").worded("no member reports its version")),
+        (
+            (surveyed(1), surveyed(2, "")),
+            Code("voter-version-unknown").worded("etcd-2 does not answer at https://10.0.0.2:2380"),
+        ),
         # A learner need not answer, but one member must.
         ((surveyed(1), surveyed(2, "", voter=False)), ""),
-        ((surveyed(2, "", voter=False),), "no member reports its version"),
+        ((surveyed(2, "", voter=False),), Code("no-member-version")),
         (
             (surveyed(1), surveyed(2, healthy=False, reason="RAFT NO LEADER")),
-            "etcd-2 is unhealthy: RAFT NO LEADER",
+            Code("voter-unhealthy").worded("etcd-2 is unhealthy: RAFT NO LEADER"),
         ),
         ((surveyed(1), surveyed(2, healthy=False, reason="RAFT NO LEADER", voter=False)), ""),
         # Once the change is half done, the gate rules on a voter that is away.
         ((surveyed(1), surveyed(2, ""), surveyed(3, "3.7.3")), ""),
         (
             (surveyed(1), surveyed(2, healthy=False, reason="ALARM CORRUPT", voter=False)),
-            "the alarm CORRUPT is raised; `etcdctl alarm list` shows the member",
+            Code("alarm-raised", kind="CORRUPT"),
         ),
-        ((surveyed(1, healthy=False),), "etcd-1 is unhealthy: "),
+        ((surveyed(1, healthy=False),), Code("voter-unhealthy", name="etcd-1", reason="")),
     ],
 )
 def test_survey_requires_all_voters_to_answer_and_be_healthy(
-    members: tuple[ObservedMember, ...], expected: str
+    members: tuple[ObservedMember, ...], expected: Code | str
 ) -> None:
     assert survey_fault(survey(*members)) == expected
 
@@ -168,12 +171,12 @@ def test_a_voter_that_is_down_can_be_cured_once_the_change_has_begun(first: str)
 
 def test_no_change_begins_while_a_voter_is_down() -> None:
     before = survey(surveyed(1), surveyed(2, ""), surveyed(3))
-    assert "etcd-2 does not answer" in survey_fault(before, "3.7.3")
+    assert survey_fault(before, "3.7.3") == Code("voter-version-unknown", name="etcd-2")
 
 
 def test_survey_without_members_is_a_fault() -> None:
     assert survey_fault(Survey(error="no member answers")) == "no member answers"
-    assert survey_fault(Survey()) == "no member reports its version"
+    assert survey_fault(Survey()) == Code("no-member-version")
 
 
 def test_survey_lists_minor_versions_and_broken_learners() -> None:
@@ -208,10 +211,9 @@ def test_downgrade_is_allowed_from_any_patch_release() -> None:
 
 
 def test_upgrade_is_refused_if_no_member_reports_its_version() -> None:
-    assert (
-        in_sentences(objection(change("3.6.16", "3.7.3")))
-        == "the members do not report their versions"
-    )
+    assert in_sentences(objection(change("3.6.16", "3.7.3"))) == Code(
+        "versions-not-reported"
+    ).worded("the members do not report their versions")
 
 
 @pytest.mark.parametrize(
@@ -229,7 +231,7 @@ def test_incomplete_version_change_must_be_finished_first(
     output = in_sentences(
         objection(change(current, version, surveyed(1, runs[0]), surveyed(2, runs[1])))
     )
-    assert output == (
+    assert output == Code("version-change-incomplete").worded(
         f"the members run etcd {minors}, so an earlier version change is incomplete. Set"
         f" etcd_version to a release of one of these first, such as {current}, and run `pulumi up`;"
         " then repeat this edit"
@@ -253,7 +255,7 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
     )
     assert in_sentences(
         objection(change(floor, version, surveyed(1, floor), surveyed(2, below)))
-    ) == (
+    ) == Code("below-upgrade-floor").worded(
         f"etcd-2 runs etcd {below}, but an upgrade to {desired} requires {floor} or later. Set"
         f" etcd_version to such a {minor} release first"
     )
@@ -261,10 +263,12 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
 
 def test_learners_block_a_version_change_until_it_has_started() -> None:
     learner, broken = surveyed(2, voter=False), surveyed(2, "", voter=False)
-    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == (
-        "etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first"
-    )
-    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == (
+    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == Code(
+        "version-change-with-learner"
+    ).worded("etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first")
+    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == Code(
+        "version-change-learner-unreachable"
+    ).worded(
         "a learner does not answer: etcd-2 at https://10.0.0.2:2380. Delete its line"
         " from the inventory first"
     )
@@ -284,28 +288,33 @@ def test_learners_block_a_version_change_until_it_has_started() -> None:
         (surveyed(2, "3.7.3", cluster="3.6.0"), ""),
         (
             surveyed(2, "3.7.3", cluster="3.7.0", storage="3.6.0"),
-            "etcd-2 reports cluster version 3.7.0",
+            Code("cluster-version-not-lowered").worded("etcd-2 reports cluster version 3.7.0"),
         ),
         (
             surveyed(2, "3.7.3", cluster="3.6.0", storage="3.7.0"),
-            "etcd-2 has data in the format of etcd 3.7.0",
+            Code("storage-version-not-lowered").worded(
+                "etcd-2 has data in the format of etcd 3.7.0"
+            ),
         ),
         (
             surveyed(2, "3.7.3", cluster="3.6.0", storage="3.60.0"),
-            "etcd-2 has data in the format of etcd 3.60.0",
+            Code("storage-version-not-lowered", name="etcd-2", storage_version="3.60.0"),
         ),
-        (surveyed(2, ""), "etcd-2 does not answer at https://10.0.0.2:2380"),
+        (
+            surveyed(2, ""),
+            Code("voter-version-unknown", name="etcd-2", address="https://10.0.0.2:2380"),
+        ),
     ],
 )
 def test_downgrade_requires_older_data_format_on_all_members(
-    second: ObservedMember, expected: str
+    second: ObservedMember, expected: Code | str
 ) -> None:
     first = surveyed(1, "3.7.3", cluster="3.6.0", storage="3.6.0")
     assert data_fault(survey(first, second), "3.6") == expected
 
 
 def test_data_format_without_members_is_a_fault() -> None:
-    assert data_fault(Survey(), "3.6") == "no member reports its version"
+    assert data_fault(Survey(), "3.6") == Code("no-member-version")
 
 
 # ---- joining
@@ -321,7 +330,7 @@ def test_join_with_another_minor_version_is_refused() -> None:
     assert output.startswith(
         "etcd-4 would join with etcd 3.7.3, but the cluster runs 3.6.16; it was not added."
     )
-    assert "set etcd_version to 3.6.16" in output
+    assert output == Code("join-during-upgrade").saying("set etcd_version to 3.6.16")
 
 
 @pytest.mark.parametrize(
@@ -346,7 +355,7 @@ def test_join_is_refused_during_a_version_change(
 def test_join_is_refused_if_no_voter_reports_its_version(voters: list[ObservedMember]) -> None:
     output = join_objection("etcd-4", "3.6.16", voters)
     listed = "etcd-1 at https://10.0.0.1:2380 etcd-2 at https://10.0.0.2:2380"
-    assert output == (
+    assert output == Code("join-versions-unknown").worded(
         "etcd-4 was not added, because no voter reports its version:"
         f" {listed if voters else 'there is none'}. Start the voters and run `pulumi up` again"
     )

@@ -12,6 +12,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Attempt, DefragSituation, Rule, Update
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.observed import answering
 
 MIB, NOW = 1024**2, 1_800_000_000
@@ -134,12 +135,32 @@ def test_the_timer_waits_for_an_update_but_not_for_a_failed_one(update, without_
     ("other", "busy", "absent"),
     [
         ({}, "", ""),
-        ({"is_defragmenting": True}, "etcd-1 is being defragmented", ""),
-        ({"sends_snapshot": True}, "etcd-1 is sending a snapshot", ""),
-        ({"error": "late", "is_silent": True}, "", "etcd-1 does not answer: late"),
-        ({"has_leader": False}, "", "etcd-1 has no leader"),
+        (
+            {"is_defragmenting": True},
+            Code("defrag-in-progress").worded("etcd-1 is being defragmented"),
+            "",
+        ),
+        (
+            {"sends_snapshot": True},
+            Code("snapshot-in-progress").worded("etcd-1 is sending a snapshot"),
+            "",
+        ),
+        (
+            {"error": "late", "is_silent": True},
+            "",
+            Code("defrag-voter-unreachable").worded("etcd-1 does not answer: late"),
+        ),
+        (
+            {"has_leader": False},
+            "",
+            Code("defrag-voter-without-leader").worded("etcd-1 has no leader"),
+        ),
         ({"error": "refused", "is_voter": False}, "", ""),
-        ({"is_silent": True, "is_voter": False}, "the learner etcd-1 is starting", ""),
+        (
+            {"is_silent": True, "is_voter": False},
+            Code("learner-starting").worded("the learner etcd-1 is starting"),
+            "",
+        ),
     ],
 )
 def test_what_a_member_waits_for(other, busy, absent):
@@ -179,7 +200,8 @@ def test_a_voter_may_be_away_if_the_quorum_can_spare_another(away, voters, is_re
 
 
 def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
-    assert steps(defrag.missed_quota(member(1000), 2000 * MIB)) == (UP,)
+    missed = defrag.missed_quota(member(1000), 2000 * MIB)
+    assert (missed, steps(missed)) == (Code("quota-not-rolled-out"), (UP,))
     assert not defrag.missed_quota(member(1000), 1100 * MIB)
     assert not defrag.missed_quota(member(850), 1000 * MIB)
 

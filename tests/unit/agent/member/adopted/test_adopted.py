@@ -21,6 +21,7 @@ from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.command_lines import refusal
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import refuses
 
 __all__ = ["machine"]
 
@@ -62,7 +63,7 @@ def test_the_data_of_an_adopted_member_is_never_discarded_as_a_failed_attempt(ma
 
 def test_the_former_unit_is_not_started_without_data(machine):
     machine.configure(JOINED)
-    with pytest.raises(Refusal, match="could bootstrap a new cluster"):
+    with refuses("former-unit-without-data"):
         former_unit.put_back(Instance.load(machine.paths), NodeAdoption("ab", unit="etcd.service"))
     assert machine.systemctl_calls == []
 
@@ -151,13 +152,13 @@ def test_data_gets_no_owner_without_a_claim(etcd):
 def test_a_directory_that_another_user_has_made_in_etc_is_refused(machine):
     machine.paths.etc.mkdir(parents=True)
     os.chown(machine.paths.etc, os.getuid() or 4242, -1)
-    with pytest.raises(Refusal, match="does not belong to root"):
+    with refuses("directory-not-of-root"):
         former_files.require_own_directory(machine.paths)
 
 
 def test_the_former_unit_is_not_started_with_the_data_of_a_member_that_has_left(etcd):
     markers.note_left(etcd.paths, [])
-    with pytest.raises(Refusal, match="holds no member of the cluster"):
+    with refuses("former-unit-without-data"):
         former_unit.put_back(etcd.instance, NodeAdoption("ab", unit=UNIT, user="etcd"))
     assert etcd.changes == []
 

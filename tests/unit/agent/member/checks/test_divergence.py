@@ -11,6 +11,7 @@ from etcd_component.shared.members.divergence import DataHistory, evidence, over
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fence.fake_peers import FOUNDED, member, network, serving, url
 from tests.unit.agent.wal_files import STATE, entry, frame, metadata, record
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd import databases
 
 __all__ = ["machine", "member", "network"]
@@ -25,9 +26,18 @@ OWN = DataHistory(committed=50, revision=30, compacted=-1, checksum=7)
         (DataHistory(), ""),
         (DataHistory(90, 70, -1, 7), ""),
         (DataHistory(90, 70, 20, 8), ""),
-        (DataHistory(90, 29, -1, 8), "it is at revision 30, they are at 29"),
-        (DataHistory(49), "it has committed Raft entry 50, they are at 49"),
-        (DataHistory(90, 70, -1, 8), "up to revision 30 they have other writes"),
+        (
+            DataHistory(90, 29, -1, 8),
+            Code("diverged-revision").worded("it is at revision 30, they are at 29"),
+        ),
+        (
+            DataHistory(49),
+            Code("diverged-raft-index").worded("it has committed Raft entry 50, they are at 49"),
+        ),
+        (
+            DataHistory(90, 70, -1, 8),
+            Code("diverged-checksum").worded("up to revision 30 they have other writes"),
+        ),
     ],
 )
 def test_evidence_of_lost_writes(theirs, shown):
@@ -98,4 +108,4 @@ def test_a_member_is_compared_with_those_that_joined_after_its_last_rollout(
     monkeypatch.setattr(divergence.EtcdClient, "takes_part", lambda *_: True)
     monkeypatch.setattr(divergence.EtcdClient, "metric", lambda *_: 73)
     found = divergence.look(member, SimpleNamespace(is_active=False), wal.Log(committed=86))
-    assert found == ("it has committed Raft entry 86, they are at 73" if is_found else "")
+    assert found == (Code("diverged-raft-index", own=86, theirs=73) if is_found else "")

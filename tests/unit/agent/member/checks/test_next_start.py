@@ -15,6 +15,7 @@ from etcd_component.agent.system import permissions
 from etcd_component.agent.system.privileges import UnixUser
 from etcd_component.shared.members.next_start import DATA, StartObstacle
 from tests.unit.agent.wal_files import entry, frame, metadata, record, varint
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.databases import write_member
 
 FIRST, SECOND, LAST = (f"wal/{number:016x}-{10 * number:016x}.wal" for number in range(3))
@@ -97,7 +98,7 @@ def test_long_file_is_followed_to_its_end_only_after_a_truncation(member, monkey
 
 def test_start_check_comes_before_the_look_at_the_quorum(etcd, doomed):
     etcd.down = {2, 3}
-    etcd.refuses("rollout", "could not start again")
+    etcd.refuses("rollout", Code("next-start-would-fail").saying("could not start again"))
 
 
 def test_former_database_may_stay_open_beside_the_new_one(member):

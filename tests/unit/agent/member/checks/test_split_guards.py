@@ -10,9 +10,9 @@ from etcd_component.agent.member.process import start
 from etcd_component.agent.member.turns import gate
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.waits import Waits
-from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_cluster import PEERS, listed
 from tests.unit.agent.fake_members import FreeTurn
+from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd.databases import write_member
 
 SPLIT = "the cluster is split into"
@@ -38,13 +38,13 @@ def force(etcd, number):
 )
 def test_neither_side_is_changed(etcd, odd, command, options):
     force(etcd, odd)
-    etcd.refuses(command, SPLIT, **options)
+    etcd.refuses(command, Code("cluster-split"), **options)
 
 
 def test_the_gate_without_a_login_counts_no_voter_of_another_side(etcd):
     force(etcd, 3)
     run, client = SimpleNamespace(waits=Waits()), EtcdClient(etcd.paths.pki)
-    with pytest.raises(Refusal, match=SPLIT):
+    with refuses("cluster-split"):
         gate.await_others(run, etcd.instance, client, FreeTurn(), "restarted")
 
 
@@ -70,7 +70,7 @@ def test_a_quorum_of_its_own_side_does_not_allow_a_rejoin(etcd):
             etcd.answer("/members", [*map(listed, side)], at=number)
             etcd.metrics[number]["etcd_server_has_leader"] = int(1 in side)
     peers = ",".join(f"etcd-{number}=https://10.0.0.{number}:2380" for number in range(2, 8))
-    etcd.refuses("join", "cannot be removed and rejoined", rejoin=1, peers=peers)
+    etcd.refuses("join", Code("rejoin-without-quorum"), rejoin=1, peers=peers)
 
 
 @pytest.mark.parametrize("down", [set(), {2}])
@@ -90,7 +90,12 @@ def test_a_rejoin_is_not_used_up_while_the_other_side_is_silent(etcd):
 def test_a_member_without_data_does_not_join_the_first_side_that_answers(etcd):
     force(etcd, 2)
     etcd.lose_data()
-    etcd.refuses("join", f"cannot join: {SPLIT}", rejoin=1, peers=PEERS)
+    etcd.refuses(
+        "join",
+        Code("join-of-split-cluster", split=Code("cluster-split")).saying("cannot join: "),
+        rejoin=1,
+        peers=PEERS,
+    )
 
 
 def test_a_stopped_side_is_not_started_beside_another(etcd):
@@ -112,7 +117,7 @@ def test_a_disabled_member_waits_for_its_new_data(etcd, raised, starts):
 
 def test_a_smaller_side_takes_no_backups(etcd):
     force(etcd, 1)
-    with pytest.raises(Refusal, match=SPLIT):
+    with refuses("cluster-split"):
         split_brain.check_backup(etcd.instance)
 
 

@@ -29,6 +29,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import PEERS as OTHERS
+from tests.unit.helpers.codes import Code, refuses
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -351,7 +352,7 @@ def test_founder_waits_if_peers_are_started_or_unreachable(
 ) -> None:
     write_wal(instance)
     set_states(STARTING)
-    with pytest.raises(Refusal, match="no quorum within"):
+    with refuses("quorum-timeout"):
         await_others(instance, client)
 
 
@@ -361,7 +362,7 @@ def test_founder_waits_until_its_data_is_written(
 ) -> None:
     """Without data, it could not start once its permission to bootstrap has expired."""
     set_states(STARTING)
-    with pytest.raises(Refusal, match="no quorum within"):
+    with refuses("quorum-timeout"):
         await_others(instance, Peers())
 
 
@@ -385,7 +386,7 @@ def test_founder_waits_until_its_identity_is_recorded(
     """Without the record, it would bootstrap again after a loss of its data."""
     write_wal(instance, is_recorded=False)
     set_states(STARTING)
-    with pytest.raises(Refusal, match="no quorum within"):
+    with refuses("quorum-timeout"):
         await_others(instance, Peers())
 
 
@@ -558,7 +559,7 @@ def test_known_peers_are_kept_without_a_member_list(instance: Instance) -> None:
 def test_learner_that_reports_its_progress_names_no_missing_members(etcd, capsys):
     etcd.make_new()
     etcd.waits["join"], etcd.is_starting, etcd.down = 6, True, {3}
-    etcd.refuses("join", "no quorum within 6 s", ["add 1", "start"], peers=OTHERS)
+    etcd.refuses("join", Code("quorum-timeout", seconds=6), ["add 1", "start"], peers=OTHERS)
     said = capsys.readouterr().out
     assert "MiB of the cluster's data" in said
     assert "waiting for the other members" not in said

@@ -4,6 +4,7 @@ from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.turns import leader_zone
 from etcd_component.agent.runtime import preferred_leaders
 from tests.unit.agent.fake_etcd import session
+from tests.unit.helpers.codes import Code
 
 ZONE = ("etcd-3",)
 
@@ -17,7 +18,7 @@ def test_the_leadership_is_moved_once(etcd):
 
 def test_an_unhealthy_voter_does_not_get_the_leadership(etcd):
     etcd.fail("/readyz", at=3)
-    etcd.refuses("place-leader", "etcd-3 is not ready", voters=ZONE)
+    etcd.refuses("place-leader", Code("member-not-ready", name="etcd-3"), voters=ZONE)
 
 
 def test_a_voter_that_has_the_turn_to_stop_does_not_get_the_leadership(etcd):

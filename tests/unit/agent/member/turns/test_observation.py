@@ -36,6 +36,7 @@ from tests.unit.agent.member.turns.sessions import (
     healthy_session,
     pass_gate,
 )
+from tests.unit.helpers.codes import Code
 
 __all__ = ["pass_gate"]
 
@@ -64,7 +65,7 @@ def test_own_member_is_identified_by_either_peer_url(monkeypatch):
     new_url = "https://one:2390"
     assert decide(OWN.peer_url, new_url).own == decide(new_url, OWN.peer_url).own == OWN
     # With the new URL alone, the member is taken for another one.
-    assert decide(new_url).reason == "etcd-1 is not ready"
+    assert decide(new_url).reason == Code("member-not-ready", name="etcd-1")
 
 
 def test_gate_observes_every_other_member() -> None:
@@ -316,7 +317,7 @@ def test_survey_uses_first_member_list_that_is_returned(monkeypatch: pytest.Monk
 def test_survey_timeout_reports_the_fault() -> None:
     client: Any = FakeMembers({"https://one:2380": (OWN,)})
     _, fault = survey.await_survey(instance(), client, 0)
-    assert fault == "etcd-1 does not answer at https://one:2380"
+    assert fault == Code("voter-version-unknown", name="etcd-1", address="https://one:2380")
 
 
 def test_versions_of_other_voters_are_queried() -> None:

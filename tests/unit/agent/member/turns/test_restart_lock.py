@@ -14,6 +14,7 @@ from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.codes import refuses
 
 __all__ = ["machine"]
 
@@ -126,7 +127,7 @@ def test_only_a_look_during_the_turn_counts_and_a_closed_gate_releases_it(runs):
 
 def test_a_minority_of_the_voters_gives_no_turn(runs):
     runs[0]._client.cut = {*URLS[1:]}
-    with pytest.raises(Refusal, match="not confirmed by a majority"):
+    with refuses("turn-not-confirmed"):
         runs[0].look(list, lambda _: True)
 
 
