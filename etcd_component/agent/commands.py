@@ -15,6 +15,7 @@ from etcd_component.agent.rbac.options import (
 from etcd_component.agent.runtime import claim_file, formats, last_refusal, options, required_disks
 from etcd_component.agent.runtime.frame import Program, Run, Subcommand
 from etcd_component.agent.system import locking, systemd
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.machine.paths import RUN, Paths
 
 _unlocked = partial(Subcommand, limit=0, claimed=False)
@@ -149,11 +150,6 @@ COMMANDS = {
         "the failed handshakes of some hosts (stdin), as JSON; may reset their connections",
         locks=(),
     ),
-    "leader-zone": Subcommand(
-        "member.turns.leader_zone:configure",
-        "prefer these voters in every handover from now on",
-        options.LeaderZoneOptions,
-    ),
     "place-leader": Subcommand(
         "member.turns.leader_zone:place",
         "hand the leadership to one of these voters, unless one has it (credentials on stdin)",
@@ -201,20 +197,15 @@ COMMANDS = {
     "release": Subcommand(
         "lifecycle.hold:release", "end a part of the hold (stdin), and revoke its certificates"
     ),
-    "exporter": Subcommand(
-        "report.exporter", "serve node metrics (units on stdin)", options.RemovableOptions
-    ),
-    "pigsty-paths": Subcommand(
-        "pki.pigsty_paths",
-        "keep copies of the certificate files where Pigsty expects them",
-        options.PigstyOptions,
-    ),
-    "backup-config": Subcommand(
-        "backup.schedule",
-        "take backups from now on (settings on stdin)",
-        options.RemovableOptions,
-        limit=900,  # It may install age.
-    ),
+    **{
+        service.command: Subcommand(
+            "member.units.services",
+            service.help,
+            getattr(options, service.options),
+            limit=service.limit,
+        )
+        for service in SERVICES
+    },
     "backup-trial": _unlocked(
         "backup.trial",
         "try the backup targets; backup-config runs it in the sandbox of the backup service",
@@ -223,11 +214,6 @@ COMMANDS = {
         "backup.run:before_change",
         "take a backup before a change that is hard to undo",
         options.BackupFirstOptions,
-    ),
-    "defrag-config": Subcommand(
-        "defrag.schedule",
-        "defragment by rule from now on (settings on stdin)",
-        options.RemovableOptions,
     ),
     "defrag-if-due": Subcommand(
         "defrag.by_rule",

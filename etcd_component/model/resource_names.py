@@ -6,23 +6,19 @@ last update.
 
 import ipaddress
 from collections.abc import Iterable
-from typing import Final, Literal
+from typing import Final, Literal, Protocol
 
 Step = Literal[
     "adopted",
     "agent",
     "archive",
-    "backup",
     "backup-first",
     "backup-replaced",
     "binary",
     "config",
     "dashboards",
-    "defrag",
-    "exporter",
     "former",
     "guard",
-    "leader-zone",
     "leave",
     "login",
     "lost",
@@ -30,7 +26,6 @@ Step = Literal[
     "move",
     "move-start",
     "node",
-    "pigsty-paths",
     "reguard",
     "removal-check",
     "restore-clean",
@@ -45,10 +40,17 @@ Step = Literal[
     "software",
     "tls",
 ]
-"""A Command or an upload for one instance, or for the monitor."""
+"""A Command or an upload for one instance, or for the monitor, other than a service's."""
 
-SERVICE_STEPS: tuple[Step, ...] = ("backup", "defrag", "exporter", "leader-zone", "pigsty-paths")
-"""Optional steps that leave the state when a removal begins, even if the uninstall then fails."""
+
+class Service(Protocol):
+    """A row of `shared.machine.node_services`, which is in a higher layer."""
+
+    @property
+    def name(self) -> str:
+        """The name of its step."""
+
+
 RESTORE_STEPS: Final[tuple[Step, ...]] = (
     "restore-prepare",
     "backup-replaced",
@@ -77,9 +79,9 @@ LOST_DATA: Final = "left alone"
 MONITOR: Final = "monitor"
 
 
-def of_step(owner: str, step: Step) -> str:
+def of_step(owner: str, step: Step | Service) -> str:
     """The name of a step for an instance or a monitor, such as `etcd-1-tls`."""
-    return f"{owner}-{step}"
+    return f"{owner}-{step if isinstance(step, str) else step.name}"
 
 
 def owner_of(name: str, step: Step) -> str:

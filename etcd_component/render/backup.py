@@ -1,16 +1,30 @@
 """What a node gets to take backups: settings with secrets."""
 
 import json
+from functools import partial
 from typing import Any
 
 from etcd_component.model import Backup, BackupTarget, Cluster, Instance, Settings
 from etcd_component.model.backup import USER
+from etcd_component.render.service_input import Need, ServiceInput
 from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.io.proxy import Proxy
 from etcd_component.shared.protocol.backup_settings import SCHEMA
 
 _TICKS = 12
 """How often a node looks whether a backup is due, per interval."""
+
+
+def is_due(cluster: Cluster, instance: Instance) -> bool:
+    """Return whether the instance takes backups. Learners give no snapshots."""
+    return bool(cluster.settings.backup) and not instance.learner
+
+
+def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
+    """Return the settings, with the password of the user that takes backups."""
+    backup = cluster.settings.backup
+    assert backup is not None
+    return ServiceInput(partial(settings, cluster, backup, instance), (Need.OWNER, backup.user))
 
 
 def settings(

@@ -4,9 +4,22 @@ import json
 from collections.abc import Iterable
 from dataclasses import asdict, fields
 
-from etcd_component.model import Defrag
+from etcd_component.model import Cluster, Defrag, Instance
+from etcd_component.render.service_input import ServiceInput
 from etcd_component.shared.protocol.defrag_settings import SCHEMA
 from etcd_component.shared.space.defrag import Rule
+
+
+def is_due(cluster: Cluster, _instance: Instance) -> bool:
+    """Return whether the nodes have the timer. Learners do too: their files have a quota."""
+    return bool(cluster.settings.defrag)
+
+
+def step_input(cluster: Cluster, _instance: Instance) -> ServiceInput:
+    """Return the settings, with the password of the timer's user."""
+    defrag, kinds = cluster.settings.defrag, [client.kind for client in cluster.settings.clients]
+    assert defrag is not None
+    return ServiceInput(lambda password: settings(defrag, password, kinds), (defrag.user,))
 
 
 def needs_restarts(client_kinds: Iterable[str]) -> bool:

@@ -6,7 +6,10 @@ serves them, with one unprivileged process for each connection.
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import NODE_PROGRAM
+from etcd_component.render.service_input import ServiceInput
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.protocol.sections import join_sections
 
 _HEADER = "# Written by etcd-node. Changes will be overwritten: use `systemctl edit {}`.\n"
 _SANDBOX = """\
@@ -23,16 +26,26 @@ SystemCallErrorNumber=EPERM
 """
 
 
+def is_due(_cluster: Cluster, instance: Instance) -> bool:
+    """Return whether something collects the instance's node metrics."""
+    return bool(instance.exporter_port or instance.textfile_dir)
+
+
+def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
+    """Return the units."""
+    return ServiceInput(lambda: join_sections(units(cluster, instance)))
+
+
 def units(cluster: Cluster, instance: Instance) -> dict[str, str]:
     """The units of an instance by name; none if nothing collects its node metrics."""
-    if not instance.exporter_port and not instance.textfile_dir:
+    if not is_due(cluster, instance):
         return {}
     texts = [_collector(instance), _timer(instance)]
     if instance.exporter_port:
         texts += [_socket(instance), _server(instance)]
     return {
         name: _HEADER.format(name) + text
-        for name, text in zip(Paths(cluster.name).exporter_units, texts, strict=False)
+        for name, text in zip(EXPORTER.unit_names(Paths(cluster.name)), texts, strict=False)
     }
 
 

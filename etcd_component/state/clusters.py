@@ -85,7 +85,7 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
 def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> model.Instance:
     recorded = record.of(name)
     assert recorded.login, "the state was exported with its secrets"
-    units = "".join((recorded.exporter or {}).values())
+    units = "".join(recorded.exporter_units)
     return model.Instance(
         recorded.cluster,
         recorded.seq,

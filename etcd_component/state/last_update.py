@@ -13,7 +13,7 @@ from typing import Any
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import KnownMachine
-from etcd_component.model.resource_names import Step
+from etcd_component.model.resource_names import Service, Step
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.ssh import Login
@@ -108,7 +108,7 @@ class LastUpdate:
     order: tuple[str, ...] = ()
     """The URNs as the engine has written them; empty for a program that gets no export."""
 
-    def step(self, instance: str, step: Step) -> RecordedCommand | None:
+    def step(self, instance: str, step: Step | Service) -> RecordedCommand | None:
         """The Command for a step of an instance; None if there is none."""
         return self.commands.get(resource_names.of_step(instance, step))
 
@@ -116,7 +116,7 @@ class LastUpdate:
         """What a step of an instance last applied and did; empty if it never ran."""
         return command.result if (command := self.step(instance, step)) else Result()
 
-    def files(self, instance: str, step: Step) -> Mapping[str, str]:
+    def files(self, instance: str, step: Step | Service) -> Mapping[str, str]:
         """The files that a step installed; none if they are secret."""
         return sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.runtime import claim_file
 from etcd_component.shared.adoption.found import Installed
 from etcd_component.shared.io import files
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import UNITS, Paths, clusters
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.space import defrag
@@ -31,7 +32,7 @@ def read(config_file: str) -> Installed | None:
     if paths is None:
         return None
     held = claim_file.held(paths)
-    socket = files.read_text(UNITS / f"{paths.exporter}.socket")
+    socket = files.read_text(UNITS / f"{EXPORTER.unit(paths)}.socket")
     return Installed(
         paths.cluster,
         held.name,

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
 from etcd_component.agent.backup.targets import open_store
-from etcd_component.agent.member.units import unit_names
-from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import host, mounts, timers
+from etcd_component.agent.system import host, mounts, timers, units
 from etcd_component.shared.backups import backup_directory
 from etcd_component.shared.backups.stores import is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say
 from etcd_component.shared.machine import monitor_paths as monitor
+from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.machine.paths import PROGRAM, Paths, clusters
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 
@@ -29,41 +29,32 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import RemovableOptions
 
 
-def run(run: Run[RemovableOptions]) -> None:
-    """Settings come on standard input; --remove takes them and the timer away."""
-    paths, state = run.paths, node_state.read(run.paths)
-    if run.options.remove and state.is_taken_over:
-        say(f"{paths.cluster}: backups go on, since the adoption has not finished")
-        return
-    if run.options.remove:
-        uninstall(paths)
-        say(f"{paths.cluster}: no more backups are taken here; those that were taken stay")
-        return
-    instance = Instance.load(paths)
-    unit_names.require_none(unit_names.service_conflicts(paths, "backup"))
+def install(run: Run[RemovableOptions]) -> None:
+    """Install the timer, with the settings from standard input. Raises Refusal."""
+    paths, instance = run.paths, Instance.load(run.paths)
     with refusing(ValueError, "the settings on standard input cannot be used"):
         settings = BackupSettings.parse(run.stdin)
     if settings.recipients:
         encryption.ensure_installed()
-    unit, service = paths.backup_unit, _service(instance, settings)
-    timer = timers.timer(unit, settings.tick, f"{instance.name} should take a backup")
-    is_installed = _needs_no_trial(paths, settings) and timers.runs_with(unit, service, timer)
+    service, question = _service(instance, settings), f"{instance.name} should take a backup"
+    texts = timers.with_timer(BACKUP.unit(paths), service, settings.tick, question)
+    is_running = _needs_no_trial(paths, settings) and timers.runs_with(texts)
     faults = list(_prepare_directories(settings))
     if not faults:
         _apply_retention(instance, settings)
-    if not (faults or is_installed):
+    if not (faults or is_running):
         faults = list(trial.faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
-    if not is_installed:
-        timers.install(unit, service, timer)
+    if not is_running:
+        units.install(texts)
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
 
 
 def _service(instance: Instance, settings: BackupSettings) -> str:
     """The text of the service."""
-    unit, directories = instance.paths.backup_unit, settings.directories.values()
+    unit, directories = BACKUP.unit(instance.paths), settings.directories.values()
     # One that is missing must not keep backups from other targets.
     writable = " ".join(f"-{directory}" for directory in sorted(directories))
     return f"""\
@@ -156,7 +147,12 @@ def _unusable() -> dict[str, str]:
     return unusable
 
 
+def is_installed(paths: Paths) -> bool:
+    """Return whether the settings or our timer are here."""
+    return paths.backup_settings.exists() or units.has_ours([f"{BACKUP.unit(paths)}.timer"])
+
+
 def uninstall(paths: Paths) -> None:
     """Remove timer and settings. Backups stay."""
-    timers.remove(paths.backup_unit)
+    units.remove(BACKUP.unit_names(paths))
     files.remove(paths.backup_settings, paths.backup_record)

@@ -22,6 +22,7 @@ from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target, not_pruned
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, warn
+from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.machine.paths import PROGRAM, RUN, Paths
 
 if TYPE_CHECKING:
@@ -83,7 +84,7 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
 
 def _run_service(instance: Instance, text: str) -> None:
     paths = instance.paths
-    service, trial = f"{paths.backup_unit}.service", f"{paths.backup_unit}_trial.service"
+    service, trial = f"{BACKUP.unit(paths)}.service", f"{BACKUP.unit(paths)}_trial.service"
     drop_ins = [files.read_text(Path(path)) for path in systemd.show(service).drop_ins]
     # systemd creates the parent, which `uninstall` removes only together with this directory.
     files.make_directory(paths.snapshots, files.PRIVATE)

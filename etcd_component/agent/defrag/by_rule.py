@@ -23,6 +23,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
 from etcd_component.shared.io.output import Refusal, being_done, refuse, rendered, say
+from etcd_component.shared.machine.node_services import DEFRAG
 from etcd_component.shared.protocol.defrag_settings import DefragSettings, minute_of_day
 from etcd_component.shared.space import defrag as decide
 
@@ -51,7 +52,8 @@ def run(run: Run) -> None:
         say(record.error)
     except BaseException:
         record.failures = failures + 1
-        record.error = f"the timer failed while {being_done()}: `journalctl -u {paths.defrag_unit}`"
+        unit = DEFRAG.unit(paths)
+        record.error = f"the timer failed while {being_done()}: `journalctl -u {unit}`"
         raise
     finally:
         record.checked = int(time.time())

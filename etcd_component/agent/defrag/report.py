@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
+from etcd_component.shared.machine.node_services import DEFRAG
 from etcd_component.shared.machine.paths import UNITS
 from etcd_component.shared.protocol.facts import DefragFacts
 from etcd_component.shared.space.defrag import rule_in
@@ -34,8 +35,8 @@ def facts(paths: Paths) -> tuple[DefragFacts, ...]:
     """Empty without settings."""
     if not paths.defrag_settings.exists():
         return ()
-    record, timer = DefragRecord.load(paths), systemd.show(f"{paths.defrag_unit}.timer")
-    has_service = files.has_content(UNITS / f"{paths.defrag_unit}.service")
+    record, timer = DefragRecord.load(paths), systemd.show(f"{DEFRAG.unit(paths)}.timer")
+    has_service = files.has_content(UNITS / f"{DEFRAG.unit(paths)}.service")
     timer_facts = DefragFacts(
         rule=rule_in(files.read_text(paths.defrag_settings)),
         is_scheduled=timer.is_active and timer.enabled and has_service,

@@ -5,12 +5,11 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member.units import unit_names
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import timers
+from etcd_component.agent.system import timers, units
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refusing, say
+from etcd_component.shared.machine.node_services import DEFRAG
 from etcd_component.shared.machine.paths import PROGRAM
 from etcd_component.shared.protocol.defrag_settings import DefragSettings, minute_of_day
 
@@ -23,30 +22,21 @@ TICK = 60
 """Seconds between two runs."""
 
 
-def run(run: Run[RemovableOptions]) -> None:
-    """Settings come on standard input; --remove takes them and the timer away."""
-    paths, state = run.paths, node_state.read(run.paths)
-    if run.options.remove and state.is_taken_over:
-        say(f"{paths.cluster}: the timer stays, since the adoption has not finished")
-        return
-    if run.options.remove:
-        uninstall(paths)
-        say(f"{paths.cluster}: no longer defragmented by rule here")
-        return
-    instance = Instance.load(paths)
-    unit_names.require_none(unit_names.service_conflicts(paths, "defrag"))
+def install(run: Run[RemovableOptions]) -> None:
+    """Install the timer, with the settings from standard input. Raises Refusal."""
+    paths, instance = run.paths, Instance.load(run.paths)
     with refusing(ValueError, "the settings on standard input cannot be used"):
         settings = DefragSettings.parse(run.stdin)
     minute_of_day(settings.rule.time_zone, time.time())
     files.atomic_write(paths.defrag_settings, run.stdin, 0o600)
-    timer = timers.timer(paths.defrag_unit, TICK, f"{instance.name} should be defragmented")
-    timers.install(paths.defrag_unit, _service(instance), timer)
+    question = f"{instance.name} should be defragmented"
+    units.install(timers.with_timer(DEFRAG.unit(paths), _service(instance), TICK, question))
     say(f"{instance.name}: defragmented by rule from now on")
 
 
 def _service(instance: Instance) -> str:
     """The text of the service."""
-    unit = instance.paths.defrag_unit
+    unit = DEFRAG.unit(instance.paths)
     return f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
 [Unit]
@@ -66,9 +56,14 @@ ProtectHome=read-only
 """
 
 
+def is_installed(paths: Paths) -> bool:
+    """Return whether the settings or our timer are here."""
+    return paths.defrag_settings.exists() or units.has_ours([f"{DEFRAG.unit(paths)}.timer"])
+
+
 def uninstall(paths: Paths) -> None:
     """Remove timer, settings and record."""
-    timers.remove(paths.defrag_unit)
+    units.remove(DEFRAG.unit_names(paths))
     if paths.defrag_settings.exists() or paths.defrag_record.exists():
         files.remove(paths.defrag_record)
         # systemd creates the outer one for the service.

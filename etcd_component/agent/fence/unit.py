@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import systemd, units
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import PROGRAM
 
@@ -48,12 +48,11 @@ def install(paths: Paths) -> None:
         unit=file.name, etcd=paths.unit, cluster=paths.cluster, program=PROGRAM, etc=paths.etc
     )
     if files.read_text(file) != text:
-        files.atomic_write(file, text)
-        # It may be enabled already, but this also reloads a unit that systemd found missing.
-        systemd.require("enable", "-q", file.name)
+        units.install({file.name: text})
     else:
+        # Each claim comes here, so it saves the slow reload of systemd.
         systemd.enable(file.name)
-    systemd.require("restart", file.name)
+        systemd.require("restart", file.name)
 
 
 def is_running(paths: Paths) -> bool:
@@ -64,10 +63,9 @@ def is_running(paths: Paths) -> bool:
 
 def uninstall(paths: Paths) -> None:
     """Raises Refusal."""
-    if systemd.is_foreign(paths.fence_unit_file):
+    file = paths.fence_unit_file
+    if systemd.is_foreign(file) or units.remove([file.name]):
         return
-    if systemd.remove_unit(paths.fence_unit_file):
-        systemd.require("daemon-reload")
-    elif systemd.show(paths.fence_unit_file.name).file in {"", str(paths.fence_unit_file)}:
+    if systemd.show(file.name).file in {"", str(file)}:
         # The service keeps running if its unit file was deleted, so stop it anyway.
-        systemd.systemctl("stop", paths.fence_unit_file.name)
+        systemd.systemctl("stop", file.name)

@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.fence import unit as fence
-from etcd_component.agent.install import adoption, package, release_0_1, uninstall
+from etcd_component.agent.install import adoption, package, release_0_1
 from etcd_component.agent.member.adopted import former_files, stack_takeover
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.installation import drift
 from etcd_component.agent.member.process import failed_join
-from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin
+from etcd_component.agent.member.units import boot_drop_in, services, unit_names, unit_pin
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
-from etcd_component.agent.report import services
 from etcd_component.agent.runtime import install_program, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, use_terms, warn
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.machine.paths import PROGRAM, clusters
 
 if TYPE_CHECKING:
@@ -92,9 +92,10 @@ def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
     """Remove the services that have outlived their declaration. Backups that were taken stay."""
     if subject.state.is_taken_over:
         return  # The member may still be given back to the stack that has declared them.
-    for name in services.installed(subject.paths):
-        if name in unmanaged:
-            uninstall.remove_services(subject.paths, name)
+    for service in (each for each in SERVICES if each.name in unmanaged):
+        if (module := services.installer(service)).is_installed(subject.paths):
+            module.uninstall(subject.paths)
+            name = service.name
             warn(f"{subject.options.name}: removed the service {name}, which is not declared")
 
 
@@ -133,5 +134,5 @@ def _clear_former(subject: Subject) -> None:
         say(f"{held}: its cluster has removed it; this machine is free for {name}")
     else:
         say(f"{held} claimed this machine but never joined; it is free for {name}")
-    uninstall.remove_services(paths)
+    services.remove_all(paths)
     files.remove(*paths.member_files, *drift.all_notes(paths))

@@ -69,7 +69,7 @@ def _switch_back(
 ) -> None:
     paths, client = instance.paths, EtcdClient(instance.paths.pki)
     former_unit.require_data(instance, state)
-    had_pigsty_paths = pigsty_paths.is_provided(paths)
+    had_pigsty_paths = pigsty_paths.is_installed(paths)
     if not former_unit.runs_former(paths, record):
         _require_program(instance, record)
         _require_space(instance)

@@ -8,10 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide.unit_names import NameUse
-from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.etcd import leadership
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import unit as fence
@@ -20,9 +18,13 @@ from etcd_component.agent.member.adopted import former_files, stack_takeover
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.installation import own_files
 from etcd_component.agent.member.process import relay, shutdown
-from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin, user_namespaces
-from etcd_component.agent.pki import pigsty_paths
-from etcd_component.agent.report import exporter
+from etcd_component.agent.member.units import (
+    boot_drop_in,
+    services,
+    unit_names,
+    unit_pin,
+    user_namespaces,
+)
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
@@ -45,7 +47,7 @@ from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
@@ -153,7 +155,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         unit_names.restore_mask(paths)
         unit_pin.uninstall(paths)
         fence.uninstall(paths)
-        remove_services(paths)
+        services.remove_all(paths)
     doing("removing files")
     if removal.data and (missing := mounts.missing_for_data(removal.data)):
         removal.data_stay = True
@@ -190,19 +192,6 @@ def _stop_for_good(run: Run, removal: _Removal) -> None:
             removal.keep(final_snapshot.take(paths, removal.name, source))
     else:
         _remove_unit(removal)
-
-
-def remove_services(paths: Paths, *only: str) -> None:
-    """Remove all optional services, or only those with these names. Raises Refusal."""
-    removals: dict[str, Callable[[Paths], None]] = {
-        "exporter": exporter.uninstall,
-        "backup": schedule.uninstall,
-        "defrag": defrag_schedule.uninstall,
-        "pigsty-paths": pigsty_paths.uninstall,
-        "leader-zone": lambda own: files.remove(own.preferred_leaders),
-    }
-    for name in only or removals:
-        removals[name](paths)
 
 
 def _emptied(removal: _Removal) -> Iterator[Path]:

@@ -35,17 +35,10 @@ _PIGSTYS = Paths("etcd")
 """The cluster whose unit has the name that Pigsty uses."""
 
 
-def run(run: Run[PigstyOptions]) -> None:
-    """Provide the files from now on, or remove them. Raises Refusal."""
+def install(run: Run[PigstyOptions]) -> None:
+    """Provide the files from now on. Raises Refusal."""
     paths, state = run.paths, node_state.read(run.paths)
-    if run.options.remove and state.is_taken_over:
-        say("Pigsty's files stay, since the adoption has not finished")
-        return
-    if run.options.remove:
-        uninstall(paths)
-        say(f"Pigsty's files in {CONFIGURATIONS} are as they were before")
-        return
-    if not is_provided(paths):
+    if not is_installed(paths):
         _refuse_taken(paths, state)
     if unit := unit_of_playbook(paths):
         unit_pin.ensure(paths, unit)
@@ -66,7 +59,7 @@ def unit_of_playbook(paths: Paths) -> str:
 
 def provide(paths: Paths) -> None:
     """Keep the originals, and install the files. Raises Refusal."""
-    if not is_provided(paths):
+    if not is_installed(paths):
         for path in _present():
             if not _original(path).exists():
                 _copy(path, _original(path))
@@ -76,14 +69,14 @@ def provide(paths: Paths) -> None:
         files.replace_link(SYSTEM_ETCDCTL, str(ETCDCTL))
 
 
-def is_provided(paths: Paths) -> bool:
+def is_installed(paths: Paths) -> bool:
     """Whether the files are those of this cluster."""
     return _note(paths).exists()
 
 
 def refresh(paths: Paths) -> None:
     """Copy the member's current files, if they are provided. Raises Refusal."""
-    if not is_provided(paths):
+    if not is_installed(paths):
         return
     for name in NAMES:
         mode = 0o600 if name.endswith(".key") else 0o644
@@ -94,13 +87,13 @@ def refresh(paths: Paths) -> None:
 
 def outdated(paths: Paths) -> tuple[str, ...]:
     """The provided files that differ from the member's own."""
-    pairs = ((CONFIGURATIONS / name, paths.pki / name) for name in NAMES if is_provided(paths))
+    pairs = ((CONFIGURATIONS / name, paths.pki / name) for name in NAMES if is_installed(paths))
     return tuple(str(copy) for copy, own in pairs if files.sha256_of(copy) != files.sha256_of(own))
 
 
 def uninstall(paths: Paths) -> None:
     """Remove the files, and put the originals back. It can be run again after an interruption."""
-    if not is_provided(paths):
+    if not is_installed(paths):
         return
     provided = [CONFIGURATIONS / name for name in NAMES]
     for path in provided:
@@ -116,7 +109,7 @@ def uninstall(paths: Paths) -> None:
 def _refuse_taken(paths: Paths, state: NodeState) -> None:
     """Raises Refusal if something else may use the files."""
     for cluster in clusters():
-        if is_provided(Paths(cluster)):
+        if is_installed(Paths(cluster)):
             refuse(
                 Text(
                     "cluster {cluster} provides Pigsty's files in {configurations} on this"

@@ -15,6 +15,7 @@ from etcd_component.agent.etcd.own_address import WILDCARDS
 from etcd_component.agent.system import host, systemd, tcp
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
@@ -212,9 +213,9 @@ def exporter_port(subject: Subject) -> Iterator[Remark]:
 
 def holder_of_exporter_port(paths: Paths, port: int) -> str:
     """What listens on a port, other than this cluster's exporter; empty if nothing does."""
-    unit = f"{paths.exporter}.socket"
+    unit = f"{EXPORTER.unit(paths)}.socket"
     # systemd itself listens on the port of a socket unit.
     if f":{port}\n" in files.read_text(paths.unit_file.with_name(unit)) and systemd.is_active(unit):
         return ""
-    holder = host.holder_of_port(port, f"{paths.exporter}.service")
+    holder = host.holder_of_port(port, f"{EXPORTER.unit(paths)}.service")
     return "" if holder is None else holder or "the kernel"

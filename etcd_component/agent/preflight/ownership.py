@@ -22,6 +22,7 @@ from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.machine import monitor_paths
 from etcd_component.shared.machine.finding import MachineFinding
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.shared.machine.paths import (
     FINAL_SNAPSHOTS,
@@ -158,8 +159,10 @@ def _data_of_another(subject: Subject) -> Iterator[MachineFinding]:
 def units(subject: Subject) -> Iterator[MachineFinding]:
     """No unit of somebody else has the name of one that is to be installed."""
     paths, options = subject.paths, subject.options
-    for service in ("fence", *options.services):
-        yield from unit_names.service_conflicts(paths, service)
+    yield from unit_names.fence_conflicts(paths)
+    for service in SERVICES:
+        if service.name in options.services:
+            yield from unit_names.service_conflicts(paths, service)
     # A package's unit shows while that of a member is deleted, which must not stop its repair.
     if subject.is_adopted or (subject.has_joined and not systemd.is_foreign(paths.unit_file)):
         return

@@ -25,7 +25,7 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
     record = state.adoption
     units = {
         record.unit if record and record.is_foreign and not record.awaits_switch else "",
-        pigsty_paths.unit_of_playbook(paths) if pigsty_paths.is_provided(paths) else "",
+        pigsty_paths.unit_of_playbook(paths) if pigsty_paths.is_installed(paths) else "",
     } - {""}
     for unit in sorted(units):
         if not unit_pin.is_intact(paths, unit):
@@ -52,7 +52,7 @@ def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
     record = state.adoption
     if record is None or not record.is_foreign or record.awaits_switch:
         return
-    provided = pigsty_paths.NAMES if pigsty_paths.is_provided(paths) else ()
+    provided = pigsty_paths.NAMES if pigsty_paths.is_installed(paths) else ()
     ours = {paths.unit_file, *(CONFIGURATIONS / name for name in provided)}
     for path in map(Path, record.former_files):
         copy = former_files.copy_of(paths, path)

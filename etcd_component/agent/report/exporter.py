@@ -7,13 +7,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member.units import unit_names
 from etcd_component.agent.preflight import firewall, network
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import systemd, units
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.io.output import Refusal, doing, refuse, say, warn
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import UNITS, Paths
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.values.parsing import as_number, captured
@@ -25,49 +24,36 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import RemovableOptions
 
 
-def run(run: Run[RemovableOptions]) -> None:
-    """Install the units from standard input and start them; with --remove, remove them."""
-    paths, state = run.paths, node_state.read(run.paths)
-    if run.options.remove and state.is_taken_over:
-        say(f"{paths.cluster}: the exporter stays, since the adoption has not finished")
-        return
-    if run.options.remove:
-        uninstall(paths)
-        say(f"{paths.cluster}: node metrics are no longer exported")
-        return
-    instance = Instance.load(paths)
+def install(run: Run[RemovableOptions]) -> None:
+    """Install the units from standard input and start them. Raises Refusal."""
+    paths, instance = run.paths, Instance.load(run.paths)
     desired = sections(run.stdin)
-    if not desired.get(f"{paths.exporter}.service"):
-        refuse(f"standard input has no section `--- {paths.exporter}.service`")
-    unit_names.require_none(unit_names.service_conflicts(paths, "exporter"))
+    if not desired.get(f"{EXPORTER.unit(paths)}.service"):
+        refuse(f"standard input has no section `--- {EXPORTER.unit(paths)}.service`")
     _refuse_missing_directory(instance, desired)
     _refuse_port_of_another(instance, desired)
     _stop_exporting(paths)
-    for name in paths.exporter_units:
-        if desired.get(name):
-            files.atomic_write(UNITS / name, desired[name])
-        else:
-            systemd.remove_unit(UNITS / name)
-    _start(instance)
+    texts = {name: desired.get(name, "") for name in EXPORTER.unit_names(paths)}
+    _start(instance, units.write(texts))
 
 
-def _start(instance: Instance) -> None:
-    name, exporter = instance.name, instance.paths.exporter
+def _start(instance: Instance, started: list[str]) -> None:
+    name, exporter = instance.name, EXPORTER.unit(instance.paths)
     systemd.require("daemon-reload")
     doing("writing metrics for the first time")
     if not systemd.systemctl("start", f"{exporter}.service"):
         refuse(f"{name}: the metrics cannot be written; see `journalctl -u {exporter}.service`")
-    started, listens = [f"{exporter}.timer"], ""
-    socket = UNITS / f"{exporter}.socket"
-    if socket.exists():
-        started.append(socket.name)
+    socket, listens = UNITS / f"{exporter}.socket", ""
+    if socket.name in started:
         address = captured(r"^ListenStream=(.*)$", files.read_text(socket))
         listens = f" and served at {address}"
         # The port is usually set long after the node's preflight, when a monitor is added.
         port = as_number(address.rpartition(":")[2])
         for remark in firewall.metrics_port(instance.client_url, port):
             warn(f"{name}: {remark.text}")
-    if not (systemd.systemctl("enable", "-q", *started) and systemd.systemctl("restart", *started)):
+    try:
+        units.start(*started)
+    except Refusal:
         refuse(
             Text(
                 "{name}: {started} cannot be started; see `journalctl -u {exporter}.socket`. Does"
@@ -81,7 +67,7 @@ def _start(instance: Instance) -> None:
 
 
 def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) -> None:
-    directory = _textfile_directory(desired[f"{instance.paths.exporter}.service"])
+    directory = _textfile_directory(desired[f"{EXPORTER.unit(instance.paths)}.service"])
     if directory and not Path(directory).is_dir():
         refuse(
             Text(
@@ -98,7 +84,7 @@ def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> N
 
     The preflight only warns of it: a member must not be refused because of its metrics.
     """
-    port = _port(desired.get(f"{instance.paths.exporter}.socket", ""))
+    port = _port(desired.get(f"{EXPORTER.unit(instance.paths)}.socket", ""))
     if port and (holder := network.holder_of_exporter_port(instance.paths, int(port))):
         refuse(
             Text(
@@ -122,21 +108,24 @@ def _textfile_directory(service: str) -> str:
 # ---- removal
 
 
+def is_installed(paths: Paths) -> bool:
+    """Return whether one of our units is here."""
+    return units.has_ours(EXPORTER.unit_names(paths))
+
+
 def uninstall(paths: Paths) -> None:
     """Remove the units and the saved metrics, if there are any."""
     _stop_exporting(paths)
-    removed = [name for name in paths.exporter_units if systemd.remove_unit(UNITS / name)]
-    if removed:
-        systemd.require("daemon-reload")
+    units.remove(EXPORTER.unit_names(paths))
     files.remove(paths.metrics)
 
 
 def _stop_exporting(paths: Paths) -> None:
     """Stop the exporter, and remove its file from node_exporter's textfile directory."""
     for kind in (".timer", ".service"):
-        if files.is_ours(UNITS / f"{paths.exporter}{kind}"):
-            systemd.require("stop", f"{paths.exporter}{kind}")
-    former = _textfile_directory(files.read_text(UNITS / f"{paths.exporter}.service"))
+        if files.is_ours(UNITS / f"{EXPORTER.unit(paths)}{kind}"):
+            systemd.require("stop", f"{EXPORTER.unit(paths)}{kind}")
+    former = _textfile_directory(files.read_text(UNITS / f"{EXPORTER.unit(paths)}.service"))
     if not former:
         return
     name = f"etcd-{paths.cluster}.prom"
@@ -146,7 +135,7 @@ def _stop_exporting(paths: Paths) -> None:
 
 def units_in_use(paths: Paths) -> str:
     """A checksum of the units; `stopped` if they are not active, empty if there are none."""
-    here = [path for name in paths.exporter_units if (path := UNITS / name).exists()]
+    here = [path for name in EXPORTER.unit_names(paths) if (path := UNITS / name).exists()]
     here = [path for path in here if not systemd.is_foreign(path)]
     if not here:
         return ""

@@ -22,12 +22,12 @@ from etcd_component.agent.member.checks import divergence, next_start, split_bra
 from etcd_component.agent.member.data import data_directory, hidden_data
 from etcd_component.agent.member.installation import config_file, software
 from etcd_component.agent.member.process import start
-from etcd_component.agent.member.units import boot_drop_in
+from etcd_component.agent.member.units import boot_drop_in, services
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers, ufw
 from etcd_component.agent.probes import crash, data_disk, rejections, runner, survey
 from etcd_component.agent.probes.target import ProbeTarget
-from etcd_component.agent.report import adoption, exporter, services
+from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import (
     claim_file,
     formats,

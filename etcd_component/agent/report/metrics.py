@@ -21,6 +21,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import clock, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
 from etcd_component.shared.io import files
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.pki import certificates
 
@@ -46,7 +47,7 @@ def _save(paths: Paths, text: str, directory: str) -> None:
         files.atomic_write_among_others(Path(directory) / f"etcd-{paths.cluster}.prom", text)
     # systemd disables the socket after too many connections. Each connection is a process, so the
     # socket is restarted only here, which limits a continuing flood.
-    socket = f"{paths.exporter}.socket"
+    socket = f"{EXPORTER.unit(paths)}.socket"
     if systemd.show(socket).active == "failed":
         systemd.systemctl("start", socket)
 

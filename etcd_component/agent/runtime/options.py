@@ -97,7 +97,7 @@ class PreflightOptions(VersionOptions, DataOptions):
     clock: Annotated[int, "the caller's clock, in seconds since 1970"] = 0
     quota: Annotated[int, "the maximum size of the database in bytes"] = 0
     adopt: Annotated[str, "the ID of the running cluster to adopt, hexadecimal"] = ""
-    services: Annotated[tuple[str, ...], "backup, defrag or exporter: its units must be free"] = ()
+    services: Annotated[tuple[str, ...], "a service whose units must be free"] = ()
     heartbeat_interval: Annotated[int, "the cluster's heartbeat interval in ms"] = (
         HEARTBEAT_INTERVAL
     )

@@ -12,6 +12,7 @@ from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.missing_disk import Missing
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -20,18 +21,11 @@ if TYPE_CHECKING:
 
 _WITHOUT_DATA = {
     # A member without its disk can still leave, and its node can still act for the cluster.
-    *(
-        "leave",
-        "removal-check",
-        "remove-member",
-        "disarm",
-        "reserve",
-        "leader-zone",
-        "place-leader",
-    ),
+    *("leave", "removal-check", "remove-member", "disarm", "reserve", "place-leader"),
     *("access", "declare", "drop-role", "drop-user", "backup-first"),
     *("hold", "outdated-logins", "interim-users", "retire", "release"),
-    *("tls", "exporter", "pigsty-paths", "backup-config", "defrag-config", "backup-verify"),
+    *("tls", "backup-verify"),
+    *(service.command for service in SERVICES if not service.needs_data_disk),
 }
 """The commands that neither write to the data nor need etcd to run here. All others are refused."""
 _WITH_SNAPSHOTS = {"backup", "backup-first", "backup-replaced", "backup-verify", "restore-prepare"}

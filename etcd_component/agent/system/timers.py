@@ -34,9 +34,9 @@ SystemCallArchitectures=native
 """
 
 
-def timer(unit: str, tick: int, question: str) -> str:
-    """The text of a timer that starts its service every `tick` seconds."""
-    return f"""\
+def with_timer(unit: str, service: str, tick: int, question: str) -> dict[str, str]:
+    """Return by name a service, and a timer that starts it every `tick` seconds."""
+    timer = f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.timer`.
 [Unit]
 Description=Look every {tick} seconds whether {question}
@@ -49,30 +49,13 @@ AccuracySec=10s
 [Install]
 WantedBy=timers.target
 """
+    return {f"{unit}.service": service, f"{unit}.timer": timer}
 
 
-def install(unit: str, service: str, timer: str) -> None:
-    """Write both units and start the timer. `unit` has no suffix. Raises Refusal."""
-    files.atomic_write(paths.UNITS / f"{unit}.service", service)
-    files.atomic_write(paths.UNITS / f"{unit}.timer", timer)
-    # This also reloads systemd.
-    systemd.require("enable", "-q", f"{unit}.timer")
-    systemd.require("restart", f"{unit}.timer")
-
-
-def runs_with(unit: str, service: str, timer: str) -> bool:
-    """Whether the timer runs, and systemd has these units."""
-    for name, text in ((f"{unit}.service", service), (f"{unit}.timer", timer)):
+def runs_with(texts: dict[str, str]) -> bool:
+    """Whether the timer runs, and systemd has these units. The timer is the last of them."""
+    for name, text in texts.items():
         state = systemd.show(name)
         if files.read_text(paths.UNITS / name) != text or state.needs_reload:
             return False
     return state.is_active and state.enabled  # of the timer
-
-
-def remove(unit: str) -> None:
-    """Stop and delete both units, if they exist. Raises Refusal."""
-    # The timer first, or it would start the service again.
-    units = [paths.UNITS / f"{unit}{kind}" for kind in (".timer", ".service")]
-    removed = [systemd.remove_unit(file) for file in units]
-    if any(removed):
-        systemd.require("daemon-reload")

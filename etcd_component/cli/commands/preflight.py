@@ -24,6 +24,7 @@ from etcd_component.plan.machines import connections
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
+from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import DEFAULT_USER, client
 from etcd_component.ssh.errors import InspectionError
@@ -205,9 +206,7 @@ def _options(plan: ClusterPlan, instance: Instance, owner: str) -> Iterator[str]
     }.items():
         if value != "":
             yield from (f"--{option}", str(value))
-    for flag in timing_flags(cluster):
+    for flag in (*timing_flags(cluster), *preflight_flags(cluster, instance)):
         yield from flag
-    for name in cluster.services_of(instance):
-        yield from ("--service", name)
     for name in instance.cert_names:
         yield from ("--cert-name", name)

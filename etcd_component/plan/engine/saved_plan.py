@@ -12,6 +12,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Login, Monitor, resource_names, resource_types
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
+from etcd_component.shared.machine.node_services import LEADER_ZONE
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.machine import MachineRecord
 from etcd_component.state.records.stack import StackRecord
@@ -57,7 +58,7 @@ def _of_cluster(
             yield name, "address"
         elif _has_unplanned_login(recorded, name, instance.node.login, plan):
             yield name, "SSH login or host key"
-        step = resource_names.of_step(name, "leader-zone")
+        step = resource_names.of_step(name, LEADER_ZONE)
         if instance.keeps_preference and plan.may_change_step(step, "create"):
             yield name, "machine is down, and the leader's zone"
     before, now = previous.pki.external_ca, cluster.settings.ca_cert

@@ -1,10 +1,10 @@
 """The plan of how an update claims and prepares the machine of an instance."""
 
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.resource_names import SERVICE_STEPS
-from etcd_component.model.zones import Zones
 from etcd_component.plan.members.immutable_fields import origin
 from etcd_component.plan.types import NodePlan, RestorePlan, UnfinishedDestroy
+from etcd_component.render import services
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -70,12 +70,8 @@ def _prunes(
     """
     if applied.claim is None:
         return ()
-    managed = {*applied.services, *cluster.services_of(instance)}
-    if cluster.settings.pigsty_paths:
-        managed.add("pigsty-paths")
-    if Zones.of(cluster).leader and not instance.keeps_preference:
-        managed.add("leader-zone")
-    candidates = SERVICE_STEPS if is_due else applied.claim.prunes
+    managed = {*applied.services, *(each.name for each in services.due(cluster, instance))}
+    candidates = tuple(each.name for each in SERVICES) if is_due else applied.claim.prunes
     return tuple(name for name in candidates if name not in managed)
 
 

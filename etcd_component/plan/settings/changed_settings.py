@@ -1,11 +1,10 @@
 """The settings of a cluster that an update changes."""
 
-from etcd_component.model import Cluster, Instance, Settings
+from etcd_component.model import Cluster, Settings
 from etcd_component.plan.pki import tls_options
+from etcd_component.plan.settings import services
 from etcd_component.plan.settings.types import ProxyPlan, SettingsPlan, Switch
-from etcd_component.render import exporter
 from etcd_component.shared.protocol.result import digest
-from etcd_component.shared.protocol.sections import join_sections, sections
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import Binary
 
@@ -31,7 +30,10 @@ def planned(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
         narrows_tls=tls_options.are_narrowed(previous, cluster),
         pigsty_paths=Switch.between(had_pigsty_paths, settings.pigsty_paths),
         proxy=_proxy(previous, settings),
-        exporters={each.name: _exporter(previous, cluster, each) for each in cluster.present},
+        services={
+            each.name: services.planned(previous.of(each.name), cluster, each)
+            for each in cluster.present
+        },
         with_other_source=frozenset(
             each.name for each in applied if _has_other_source(each.binary, settings)
         ),
@@ -61,12 +63,3 @@ def _proxy(previous: ClusterRecord, settings: Settings) -> ProxyPlan:
         changes_exemptions=tuple(previous.proxy["exempt"]) != settings.no_proxy,
         changes_login=previous.proxy_login not in {None, settings.proxy_login or ""},
     )
-
-
-def _exporter(previous: ClusterRecord, cluster: Cluster, instance: Instance) -> Switch | None:
-    before, units = previous.of(instance.name).exporter, exporter.units(cluster, instance)
-    if before is None:
-        return Switch.ON if units else None
-    if not units:
-        return Switch.OFF
-    return None if before == sections(join_sections(units)) else Switch.RECONFIGURE

@@ -46,8 +46,8 @@ class SettingsPlan:
     """A handshake that the members accept now may fail afterwards."""
     pigsty_paths: Switch | None
     proxy: ProxyPlan
-    exporters: Mapping[str, Switch | None]
-    """Each instance that is not lost has an entry for its node metrics."""
+    services: Mapping[str, Mapping[str, Switch]]
+    """For each instance that is not lost, the changes to services that have an announcement."""
     with_other_source: frozenset[str]
     """The members that keep their version, and check their binary against another source."""
 

@@ -1,6 +1,6 @@
 """Sentences on what an update does to the instances of a cluster."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text
@@ -14,12 +14,7 @@ from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
-
-_EXPORTER = {
-    Switch.ON: "start<s|> to export node metrics",
-    Switch.OFF: "stop<s|> exporting node metrics",
-    Switch.RECONFIGURE: "export<s|> node metrics with new settings",
-}
+from etcd_component.shared.machine.node_services import SERVICES
 
 
 class _Change(NamedTuple):
@@ -118,8 +113,7 @@ def _changes(
         if version not in {"", cluster.settings.version}:
             yield _version(version, cluster.settings.version)
         return
-    if exporter := plan.settings.exporters[member.name]:
-        yield _Change(_EXPORTER[exporter])
+    yield from _services(plan.settings.services[member.name])
     if member.name in plan.settings.with_other_source:
         source = f" ({cluster.settings.install})"
         yield _Change("check<s|> <its|their> binary against another source", source)
@@ -128,6 +122,13 @@ def _changes(
             each.name in up_to_date for each in cluster.present
         )
         yield from _restart(plan, member, has_begun=has_begun)
+
+
+def _services(switches: Mapping[str, Switch]) -> Iterator[_Change]:
+    for service in SERVICES:
+        if (words := service.announcement) and (switch := switches.get(service.name)):
+            said = {Switch.ON: words.on, Switch.OFF: words.off, Switch.RECONFIGURE: words.changed}
+            yield _Change(said[switch])
 
 
 def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Iterator[_Change]:

@@ -27,14 +27,15 @@ from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import (
     Instance,
     Sources,
-    files,
     member,
     move,
+    services,
     unfinished_destroy,
 )
 from etcd_component.resources.steps.pki import Pki
 from etcd_component.resources.steps.root_password import root_credentials
 from etcd_component.resources.steps.servers import Servers
+from etcd_component.shared.machine.node_services import Moment
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 
 
@@ -282,25 +283,17 @@ class ClusterResources:
     def _install_services(
         self, declared: access.DeclaredAccess, rollouts: Mapping[str, StepCommand]
     ) -> None:
-        """Install the timers of backups and defragmentation, and Pigsty's paths."""
-        settings, passwords = self.model.settings, declared.desired_passwords
+        """Install the services that need a running cluster."""
+        awaited = {
+            Moment.USERS: declared.done[-1:],
+            Moment.ROLLOUT: [*rollouts.values(), declared.enabled],
+        }
+        passwords = declared.desired_passwords
         for model in self.model.present:
             instance = self._instances[model.name]
-            opts = ordering.after(declared.done[-1:], instance.service_options)
-            # Learners give no snapshots.
-            if (backup := settings.backup) and not model.learner:
-                password = passwords[backup.user.name]
-                self._done.append(files.backup_timer(instance.steps, backup, password, opts))
-            # On learners too: their files count against the quota.
-            if defrag := settings.defrag:
-                password = passwords[defrag.user.name]
-                self._done.append(files.defrag_timer(instance.steps, defrag, password, opts))
-            # After the rollouts: until its adoption, a member reads its certificate from there.
-            # And after root has the password that goes into `etcd.pass`.
-            if settings.pigsty_paths:
-                awaited = [*rollouts.values(), declared.enabled]
-                opts = ordering.after(awaited, instance.service_options)
-                self._done.append(files.pigsty_paths(instance.steps, opts))
+            for moment, earlier in awaited.items():
+                opts = ordering.after(earlier, instance.service_options)
+                self._done += services.register(instance.steps, moment, opts, passwords)
 
     def _issue_client_certificates(
         self, clients: Mapping[str, ClientCertificates], certified: Sequence[pulumi.Resource]

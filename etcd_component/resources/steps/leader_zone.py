@@ -15,11 +15,13 @@ from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_plac
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.render.leader_zone import is_due
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, node_warnings
 from etcd_component.resources.steps.context import ClusterContext
-from etcd_component.resources.steps.instance import Instance
+from etcd_component.resources.steps.instance import Instance, services
+from etcd_component.shared.machine.node_services import LEADER_ZONE
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
 from etcd_component.status.collect import nodes
@@ -33,25 +35,17 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
     zones = Zones.of(plan.cluster)
     voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []
-    for instance in instances:
-        steps, name = instance.steps, instance.steps.name("leader-zone")
+    for instance in (each for each in instances if not each.steps.model.lost):
+        steps, name = instance.steps, instance.steps.name(LEADER_ZONE)
         # A member that leaves still needs the file, which its uninstall removes.
         opts = steps.after([instance.checked], deleted_with=instance.checked)
-        if steps.model.lost:
-            steps.freeze("leader-zone")
-        elif steps.model.is_absent or steps.model.keeps_preference:
+        if steps.model.is_absent or steps.model.keeps_preference:
             if steps.machine.reruns.has_command(name):
                 frozen = opts.merge(pulumi.ResourceOptions(ignore_changes=["*"]))
                 steps.machine.run(name, create=None, opts=frozen)
-        elif zones.leader:
-            create = steps.command("leader-zone", *(("--voter", each) for each in voters))
-            command = steps.machine.run(
-                name,
-                create=create,
-                delete=steps.command("leader-zone", "--remove"),
-                opts=opts,
-            )
-            commands.append(command)
+        elif is_due(plan.cluster, steps.model):
+            flags = (("--voter", each) for each in voters)
+            commands.append(services.step(steps, LEADER_ZONE, *flags, opts=opts))
     return commands
 
 

@@ -201,34 +201,9 @@ class Paths:
         return self.snapshots / "defrag.json"
 
     @property
-    def defrag_unit(self) -> str:
-        """The name of the units that defragment by rule, without their suffix."""
-        return self.unit[: -len(".service")] + "_defrag"
-
-    @property
     def fence_unit_file(self) -> Path:
         """The path of the unit that stops a member whose cluster was restored without it."""
         return UNITS / (self.unit[: -len(".service")] + "_fence.service")
-
-    @property
-    def backup_unit(self) -> str:
-        """The name of the backup units, without their suffix."""
-        return self.unit[: -len(".service")] + "_backup"
-
-    @property
-    def exporter(self) -> str:
-        """The name of the exporter's units, without their suffix.
-
-        Cluster names have no underscores, so no cluster's unit has the name of another one's
-        exporter.
-        """
-        return self.unit[: -len(".service")] + "_exporter"
-
-    @property
-    def exporter_units(self) -> tuple[str, ...]:
-        """The names of all units that the exporter may have."""
-        kinds = (".service", ".timer", ".socket", "@.service")
-        return tuple(self.exporter + kind for kind in kinds)
 
 
 def clusters() -> list[str]:

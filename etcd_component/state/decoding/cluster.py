@@ -9,6 +9,7 @@ from etcd_component.model import resource_names, resource_types, stored_servers
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.io.proxy import LOGIN_NAME
+from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.state import release_0_1
 from etcd_component.state.decoding import access, destroy, machines, pki, under_way
 from etcd_component.state.last_update import LastUpdate
@@ -102,7 +103,7 @@ def _left_behind(state: LastUpdate, cluster: str) -> tuple[LeftBehind, ...]:
 
 def _backup(state: LastUpdate, instances: _Instances) -> Mapping[str, Any]:
     names = (name for name, each in instances.items() if not each.lost)
-    texts = (state.stdin(resource_names.of_step(name, "backup")) for name in names)
+    texts = (state.stdin(resource_names.of_step(name, BACKUP)) for name in names)
     return json_object(next(filter(None, texts), ""))
 
 

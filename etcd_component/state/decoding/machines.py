@@ -6,8 +6,9 @@ from typing import Any
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
-from etcd_component.model.resource_names import RESTORE_STEPS, SERVICE_STEPS, Step
+from etcd_component.model.resource_names import RESTORE_STEPS, Service, Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.shared.machine.node_services import DEFRAG, LEADER_ZONE, SERVICES
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
@@ -27,7 +28,7 @@ from etcd_component.state.records.monitor import MonitorMachine
 def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool) -> InstanceRecord:
     """The record of an instance. `is_destroying`: whether a destroy has left gaps in its steps."""
 
-    def step(which: Step) -> RecordedCommand | None:
+    def step(which: Step | Service) -> RecordedCommand | None:
         return state.step(name, which)
 
     def output(key: str) -> Any:
@@ -37,7 +38,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
     config, member, removal = step("config"), step("member"), step("lost")
     first_backup, zone, claimed = (
         step("backup-first"),
-        step("leader-zone"),
+        step(LEADER_ZONE),
         state.result(name, "node"),
     )
     lost, origin = state.is_lost(cluster, name), resource_names.origin(name)
@@ -79,10 +80,9 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         pki=sections(tls.stdin or "") if tls else {},
         kept_certificate=state.result(name, "tls").kept_certificate,
         config=sections(config.stdin or "") if config else None,
-        exporter=state.files(name, "exporter") if step("exporter") else None,
-        services=tuple(each for each in SERVICE_STEPS if step(each)),
+        services={each.name: state.files(name, each) for each in SERVICES if step(each)},
         backed_up_before=first_backup.result.change if first_backup else None,
-        defrag_settings=state.stdin(resource_names.of_step(name, "defrag")),
+        defrag_settings=state.stdin(resource_names.of_step(name, DEFRAG)),
         preferred_leaders=list(zone.result.voters) if zone else None,
         has_tried_to_join=member is not None or is_survivor,
         is_learner=joined.learner,

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from etcd_component import render
 from etcd_component.model import Login
+from etcd_component.shared.machine.node_services import EXPORTER, PIGSTY_PATHS
 from etcd_component.shared.pki import cert_logins
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.values.parsing import value_in
@@ -137,10 +138,11 @@ class InstanceRecord(MachineRecord):
     kept_certificate: str = ""
     config: Mapping[str, str] | None = None
     """`etcd.yaml` and the unit, by file name."""
-    exporter: Mapping[str, str] | None = None
-    """Its units by file name."""
-    services: tuple[str, ...] = ()
-    """Those of `SERVICE_STEPS` that the state has."""
+    services: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
+    """The services whose steps the state has, each with the files of its input, unless secret.
+
+    These steps leave the state when a removal begins, even if the uninstall then fails.
+    """
     backed_up_before: str | None = None
     """The change that the last backup before an update was for; see `render.backup.guarded`."""
     defrag_settings: str = field(default="", repr=False)
@@ -209,7 +211,12 @@ class InstanceRecord(MachineRecord):
     @property
     def has_pigsty_paths(self) -> bool:
         """Whether its node provides Pigsty's files."""
-        return "pigsty-paths" in self.services
+        return PIGSTY_PATHS.name in self.services
+
+    @property
+    def exporter_units(self) -> tuple[str, ...]:
+        """The texts of the units that export its node metrics."""
+        return tuple(self.services.get(EXPORTER.name, {}).values())
 
     @property
     def allows_cert_logins(self) -> bool:

@@ -7,6 +7,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
 from etcd_component.status.findings.services import unmanaged
@@ -71,7 +72,7 @@ def backup_findings(view: ClusterView) -> Iterator[Finding]:
     """Report on the backup targets, by the newest backups that any node knows."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
     # An unmanaged timer fails once its user is deleted, and the cure for that is its removal.
-    nodes = [row.facts for row in view.rows if row.facts and "backup" not in unmanaged(row)]
+    nodes = [row.facts for row in view.rows if row.facts and BACKUP.name not in unmanaged(row)]
     backups = newest_backups(nodes, now)
     return target_findings(backups, now, view.cluster.name, view.serving_voter, unseen)
 

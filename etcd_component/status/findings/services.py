@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.status.results import Finding, Row
 
 UNMANAGED_SERVICE = FindingType(
@@ -13,14 +14,6 @@ UNMANAGED_SERVICE = FindingType(
     " A repair removes it; to keep it, declare it instead.",
     hidden_by=Condition.UPDATE | Condition.PENDING_RESTART,
 )
-
-_WORDS = {
-    "backup": Text("the timer of {etcd_backup}"),
-    "defrag": Text("the timer of {etcd_defrag}"),
-    "exporter": Text("the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir})"),
-    "leader-zone": Text("the preference of {etcd_leader_zone}"),
-    "pigsty-paths": Text("the files of {etcd_pigsty_paths}"),
-}
 
 
 def unmanaged(row: Row) -> list[str]:
@@ -33,9 +26,9 @@ def unmanaged(row: Row) -> list[str]:
 
 def service_findings(row: Row) -> Iterator[Finding]:
     """Report each unmanaged service."""
-    for name in unmanaged(row):
+    for service in (each for each in SERVICES if each.name in unmanaged(row)):
         message = Text(
             "its node has {service}, which the stack lacks and a repair removes",
-            service=_WORDS[name],
+            service=service.words,
         )
         yield row.repairable(UNMANAGED_SERVICE, message)

@@ -17,7 +17,7 @@ STOPS = re.compile(
 
 EXEMPT = {
     "it stops another unit than a member's": """
-        monitor. report.exporter. backup.trial. system.timers. install.apt. install.dnf.
+        monitor. report.exporter. backup.trial. system.units. install.apt. install.dnf.
     """,
     "the member is down, or takes no part in the quorum": """
         member.process.start. member.process.readiness.start member.process.readiness.break_off

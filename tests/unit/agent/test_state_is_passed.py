@@ -14,6 +14,7 @@ ENTRIES = {
     for reference in (command.module, command.authorize)
 }
 FIRST_READS = {
+    "pki.pigsty_paths:install",
     "preflight.subject:Subject.of",
     "report.facts:collect",
     "report.metrics:collect",

@@ -28,16 +28,24 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import LeaderOptions, LeaderZoneOptions
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.machine.paths import Paths
 
 
-def configure(run: Run[LeaderZoneOptions]) -> None:
+def install(run: Run[LeaderZoneOptions]) -> None:
     """Record which voters the handovers of this member prefer."""
     names = run.options.voters
-    if run.options.remove:
-        files.remove(run.paths.preferred_leaders)
-    else:
-        preferred_leaders.write(run.paths, names)
+    preferred_leaders.write(run.paths, names)
     say(f"{run.options.name}: handovers prefer {', '.join(names) or 'no member'}")
+
+
+def is_installed(paths: Paths) -> bool:
+    """Return whether the stack that has claimed the machine has recorded a preference."""
+    return bool(preferred_leaders.read(paths))
+
+
+def uninstall(paths: Paths) -> None:
+    """Forget the preference."""
+    files.remove(paths.preferred_leaders)
 
 
 def place(run: Run[LeaderOptions]) -> None:

@@ -20,9 +20,12 @@ from etcd_component.shared.machine.paths import Paths
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from etcd_component.shared.machine.node_services import NodeService
+
 PACKAGES_UNIT = "etcd.service"
 """The name under which distributions and playbooks run etcd."""
 _NOWHERE = "/dev/null"
+_KEEP = "to keep it, rename it, or "
 
 
 def observe(name: str) -> LoadedUnit:
@@ -112,19 +115,14 @@ def member_conflict(own: Paths, *, may_hide_dormant: bool) -> MachineFinding | N
     return conflict(unit, rename)
 
 
-def service_conflicts(own: Paths, service: str) -> Iterator[MachineFinding]:
-    """The same for the units of `backup`, `defrag`, `exporter` or `fence`."""
-    timer = (".service", ".timer")
-    names, otherwise = {
-        "backup": ([own.backup_unit + kind for kind in timer], Text("turn {etcd_backup} off")),
-        "defrag": ([own.defrag_unit + kind for kind in timer], Text("turn {etcd_defrag} off")),
-        "exporter": (
-            [*own.exporter_units],
-            Text("set {etcd_exporter_port:0}, without {etcd_textfile_dir}"),
-        ),
-        "fence": ([own.fence_unit_file.name], Text("use another machine")),
-    }.get(service, ([], Text("")))
-    return conflicts(names, "to keep it, rename it, or " + otherwise)
+def service_conflicts(own: Paths, service: NodeService) -> Iterator[MachineFinding]:
+    """The same for the units of an optional service."""
+    return conflicts(service.unit_names(own), _KEEP + service.without)
+
+
+def fence_conflicts(own: Paths) -> Iterator[MachineFinding]:
+    """The same for the unit of the fence."""
+    return conflicts([own.fence_unit_file.name], _KEEP + Text("use another machine"))
 
 
 def conflicts(names: Iterable[str], otherwise: str) -> Iterator[MachineFinding]:

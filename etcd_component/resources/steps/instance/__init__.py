@@ -8,8 +8,9 @@ import pulumi
 from etcd_component.model import resource_types
 from etcd_component.plan.types import MemberPlan
 from etcd_component.resources.steps.context import ClusterContext
-from etcd_component.resources.steps.instance import files, node
+from etcd_component.resources.steps.instance import files, node, services
 from etcd_component.resources.steps.instance.steps import Steps
+from etcd_component.shared.machine.node_services import Moment
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,9 +66,10 @@ class Instance(pulumi.ComponentResource):
         admitted = [self.certified] if plan.is_moving else []
         binary = files.binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
-        # Uninstalling the node removes the exporter and the timer of backups too.
+        # Uninstalling the node removes its services too.
         self.service_options = steps.after(self.installed, deleted_with=claimed)
-        files.exporter(steps, self.service_options)
+        services.register(steps, Moment.FILES, self.service_options)
         node.data_directory(steps, checked, address_is_output=sources.address_is_output)
         if model.lost:
-            steps.freeze("move-start", "move", "backup", "defrag", "pigsty-paths")
+            steps.freeze("move-start", "move")
+            services.freeze(steps)

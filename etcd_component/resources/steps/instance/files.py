@@ -1,14 +1,10 @@
-"""The steps that install etcd, its certificate and configuration, the exporter and the timers."""
+"""The steps that install etcd, its certificate and its configuration."""
 
 from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component.model import Backup, Defrag
-from etcd_component.model.resource_names import Step
 from etcd_component.render import backup as backup_files
-from etcd_component.render import defrag as defrag_files
-from etcd_component.render import exporter as exporter_files
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.guards import hold
 from etcd_component.resources.steps.instance.steps import Steps
@@ -119,52 +115,3 @@ def config(
     stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})
     opts = ordering.after(awaited, steps.after([checked]))
     return steps.run("config", version, stdin=stdin, opts=opts)
-
-
-def _removable(
-    steps: Steps,
-    step: Step,
-    subcommand: str,
-    stdin: pulumi.Input[str] | None,
-    opts: pulumi.ResourceOptions,
-    *flags: str,
-) -> pulumi.Resource:
-    """Register a step whose deletion runs the same command with `--remove`."""
-    create, delete = steps.command(subcommand, *flags), steps.command(subcommand, "--remove")
-    return steps.machine.run(steps.name(step), create=create, delete=delete, stdin=stdin, opts=opts)
-
-
-def exporter(steps: Steps, opts: pulumi.ResourceOptions) -> None:
-    """Install the exporter of node metrics, unless its port is closed."""
-    if units := exporter_files.units(steps.cluster, steps.model):
-        _removable(steps, "exporter", "exporter", join_sections(units), opts)
-
-
-def pigsty_paths(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
-    """Provide Pigsty's files in /etc/etcd. From then on, `certificate` keeps them up to date.
-
-    It runs again with each new password of root, for `etcd.pass`.
-    """
-    if steps.cluster.settings.root_password_generation == 1:
-        return _removable(steps, "pigsty-paths", "pigsty-paths", None, opts)
-    logins = steps.context.root.logins
-    return _removable(steps, "pigsty-paths", "pigsty-paths", logins, opts, "--with-password")
-
-
-def backup_timer(
-    steps: Steps, backup: Backup, password: pulumi.Output[str], opts: pulumi.ResourceOptions
-) -> pulumi.Resource:
-    """Install the timer that takes backups; `password` is that of their user."""
-    settings = pulumi.Output.all(steps.context.owner, password).apply(
-        lambda known: backup_files.settings(steps.cluster, backup, steps.model, *known)
-    )
-    return _removable(steps, "backup", "backup-config", pulumi.Output.secret(settings), opts)
-
-
-def defrag_timer(
-    steps: Steps, defrag: Defrag, password: pulumi.Output[str], opts: pulumi.ResourceOptions
-) -> pulumi.Resource:
-    """Install the timer that defragments by rule; `password` is that of its user."""
-    kinds = [client.kind for client in steps.cluster.settings.clients]
-    settings = password.apply(lambda known: defrag_files.settings(defrag, known, kinds))
-    return _removable(steps, "defrag", "defrag-config", pulumi.Output.secret(settings), opts)

@@ -9,6 +9,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.remote_agent.timing_flags import timing_flags
+from etcd_component.render.services import preflight_flags
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.guards import immutable_fields_guard
@@ -90,7 +91,7 @@ def _scripts(
         *([] if settings.final_snapshot else ["--no-final-snapshot"]),
     ]
     first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
-    first += [("--service", name) for name in steps.cluster.services_of(model)]
+    first += preflight_flags(steps.cluster, model)
     first += timing_flags(steps.cluster)
     if steps.member.node.needs_age:
         first.append(("--needs-age",))

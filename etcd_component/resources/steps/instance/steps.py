@@ -6,7 +6,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.model import resource_names
-from etcd_component.model.resource_names import Step
+from etcd_component.model.resource_names import Service, Step
 from etcd_component.plan.types import ClusterPlan, MemberPlan
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.engine.transport import StepCommand
@@ -51,7 +51,7 @@ class Steps:
         )
         """Every command begins with these options, which name its instance and its stack."""
 
-    def name(self, step: Step) -> str:
+    def name(self, step: Step | Service) -> str:
         """Return the logical name of a step."""
         return resource_names.of_step(self.model.name, step)
 
@@ -89,7 +89,7 @@ class Steps:
         create = self.command(step, *options)
         return self.machine.run(self.name(step), create=create, stdin=stdin, opts=opts)
 
-    def freeze(self, *steps: Step) -> None:
+    def freeze(self, *steps: Step | Service) -> None:
         """Leave these Commands in the state as they are, whatever the machine is like now."""
         frozen = self.after([], ignore_changes=["*"])
         for step in steps:

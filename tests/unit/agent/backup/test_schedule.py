@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.backup import schedule, trial
+from etcd_component.agent.backup import trial
 from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.member.units import services
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
@@ -63,7 +64,7 @@ def trials(machine, tmp_path, monkeypatch):
 
 def configure(stdin: str, *, remove: bool = False) -> None:
     command, options = "backup-config", RemovableOptions(remove=remove)
-    schedule.run(Run(NODE, command, NODE.commands[command], options, Waits(), _read=[stdin]))
+    services.run(Run(NODE, command, NODE.commands[command], options, Waits(), _read=[stdin]))
 
 
 def settings_for(directory: Path) -> str:

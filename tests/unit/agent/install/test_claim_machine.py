@@ -8,15 +8,14 @@ import pytest
 
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.member.data import data_directory
-from etcd_component.agent.member.units import boot_drop_in
+from etcd_component.agent.member.units import boot_drop_in, services
 from etcd_component.agent.preflight import fapolicyd
-from etcd_component.agent.report import services
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
-from etcd_component.model.resource_names import SERVICE_STEPS
 from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.node_services import BACKUP, SERVICES
 from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.claims import PACKAGED_ONLY, claim
 from tests.unit.agent.fake_cluster import UNIT, VERSION
@@ -342,12 +341,14 @@ def test_member_that_has_lost_its_configuration_is_given_back(joined, found):
 
 # ---- services that the stack lacks
 
+NAMES = tuple(each.name for each in SERVICES)
+
 
 @pytest.fixture
 def served(joined):
     """A member with all services."""
     own = joined.paths
-    for unit in (own.backup_unit, own.defrag_unit, own.exporter):
+    for unit in (each.unit(own) for each in SERVICES if each.units):
         joined.write(paths.UNITS / f"{unit}.timer", OUR_UNIT)
     for file in (own.backup_settings, own.etc / "as-put.pigsty"):
         joined.write(file, "")
@@ -355,15 +356,15 @@ def served(joined):
     return joined
 
 
-@pytest.mark.parametrize("name", SERVICE_STEPS)
+@pytest.mark.parametrize("name", NAMES)
 def test_claim_prunes_only_the_named_service(served, etcd, name):
     served.run(claim(served, f"--prune {name}"))
-    assert {*SERVICE_STEPS} - {*services.installed(served.paths)} == {name}
+    assert {*NAMES} - {*services.installed(served.paths)} == {name}
     assert UNIT in etcd.running
 
 
 def test_timer_of_somebody_else_is_no_service_to_prune(joined):
-    joined.write(timer := paths.UNITS / f"{joined.paths.backup_unit}.timer", THEIR_UNIT)
+    joined.write(timer := paths.UNITS / f"{BACKUP.unit(joined.paths)}.timer", THEIR_UNIT)
     assert services.installed(joined.paths) == ()
     joined.run(claim(joined, "--prune backup"))
     assert timer.exists()
@@ -373,7 +374,7 @@ def test_unfinished_takeover_prunes_nothing(served, found):
     for options in (ADOPT, ""):
         served.run(claim(served, f"{options} --owner new --prune backup"))
     # The preference of the former stack has no effect.
-    assert {*SERVICE_STEPS} - {*services.installed(served.paths)} == {"leader-zone"}
+    assert {*NAMES} - {*services.installed(served.paths)} == {"leader-zone"}
 
 
 # ---- what a claim leaves alone

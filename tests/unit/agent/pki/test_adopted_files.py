@@ -11,6 +11,7 @@ import pytest
 from dev.authority import Authority
 from dev.nodes.foreign import FormerAuthority
 from etcd_component.agent import commands
+from etcd_component.agent.member.units import services
 from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import PigstyOptions, TlsOptions
@@ -50,7 +51,7 @@ def install(pair: tuple[str, str] | None = None) -> str:
 def provide(*, remove: bool = False, cluster: str = "etcd") -> None:
     command = commands.COMMANDS["pigsty-paths"]
     options = PigstyOptions(remove=remove, cluster=cluster)
-    pigsty_paths.run(frame.Run(commands.NODE, "pigsty-paths", command, options, Waits(), (), [""]))
+    services.run(frame.Run(commands.NODE, "pigsty-paths", command, options, Waits(), (), [""]))
 
 
 def shared() -> dict[str, str]:

@@ -9,18 +9,20 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_component.agent.member.units import services
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-SERVICE, TIMER, SOCKET, ANSWER = Paths("etcd").exporter_units
+SERVICE, TIMER, SOCKET, ANSWER = EXPORTER.unit_names(Paths("etcd"))
 OURS = "# Written by etcd-node\n"
 SETTINGS = "name: etcd-1\ndata-dir: /data\n"
 
@@ -42,9 +44,11 @@ class Machine:
     def install(self, *, remove: bool = False, **sections: str) -> None:
         names = {"service": SERVICE, "timer": TIMER, "socket": SOCKET, "answer": ANSWER}
         text = "".join(f"--- {names[name]}\n{OURS}{body}\n" for name, body in sections.items())
-        options = SimpleNamespace(remove=remove)
-        run: Any = SimpleNamespace(options=options, stdin=text, paths=paths.Paths("etcd"))
-        exporter.run(run)
+        options = SimpleNamespace(remove=remove, name="etcd-1")
+        run: Any = SimpleNamespace(
+            word="exporter", options=options, stdin=text, paths=paths.Paths("etcd")
+        )
+        services.run(run)
 
     @property
     def installed(self) -> set[str]:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.model.resource_names import SERVICE_STEPS
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.collect import desired
 from tests.unit.helpers.program.recording import cluster
@@ -14,7 +14,7 @@ __all__ = ["plain_certificates"]
 UNMANAGED = [("unmanaged-service", "etcd-2", "repair")]
 
 
-@pytest.mark.parametrize("name", SERVICE_STEPS)
+@pytest.mark.parametrize("name", [each.name for each in SERVICES])
 def test_service_without_a_step_needs_a_repair(name):
     seen = with_facts(three(), 2, services=(name,))
     assert (findings(seen), edits(seen)) == (UNMANAGED, REPAIR)

@@ -1,0 +1,9 @@
+"""The nodes that learn which voters to prefer. `resources.steps.leader_zone` has their steps."""
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.zones import Zones
+
+
+def is_due(cluster: Cluster, instance: Instance) -> bool:
+    """Return whether the update writes the preference on this node."""
+    return bool(Zones.of(cluster).leader) and not instance.keeps_preference

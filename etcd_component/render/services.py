@@ -1,0 +1,34 @@
+"""The services that are due on an instance, by the module of each in this folder."""
+
+import importlib
+from typing import Protocol, cast
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.render.service_input import ServiceInput
+from etcd_component.shared.machine.node_services import SERVICES, NodeService
+
+
+class Renderer(Protocol):
+    """The functions of the module that has a service's name, with underscores for hyphens."""
+
+    def is_due(self, cluster: Cluster, instance: Instance, /) -> bool:
+        """Return whether the instance is to have the service."""
+
+    def step_input(self, cluster: Cluster, instance: Instance, /) -> ServiceInput:
+        """Return what its step gets, if it is due. A service without a `moment` has none."""
+
+
+def renderer(service: NodeService) -> Renderer:
+    """Return the module of a service."""
+    module = service.name.replace("-", "_")
+    return cast("Renderer", importlib.import_module(f"etcd_component.render.{module}"))
+
+
+def due(cluster: Cluster, instance: Instance) -> list[NodeService]:
+    """Return the services that an instance is to have."""
+    return [each for each in SERVICES if renderer(each).is_due(cluster, instance)]
+
+
+def preflight_flags(cluster: Cluster, instance: Instance) -> list[tuple[str, str]]:
+    """Return the flags with which a preflight checks that the names of their units are free."""
+    return [("--service", each.name) for each in due(cluster, instance) if each.units]

@@ -1,0 +1,65 @@
+"""The steps of an instance's optional services."""
+
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
+
+import pulumi
+
+from etcd_component.render import services
+from etcd_component.render.service_input import Need, ServiceInput
+from etcd_component.resources.steps.instance.steps import Steps
+from etcd_component.shared.machine.node_services import SERVICES, Moment, NodeService
+
+_Passwords = Mapping[str, pulumi.Output[str]]
+
+
+def register(
+    steps: Steps,
+    moment: Moment,
+    opts: pulumi.ResourceOptions,
+    passwords: _Passwords = MappingProxyType({}),
+) -> list[pulumi.Resource]:
+    """Register the services that are due at this moment. `passwords` are by user."""
+    registered = []
+    for service in services.due(steps.cluster, steps.model):
+        if service.moment is moment:
+            given = services.renderer(service).step_input(steps.cluster, steps.model)
+            stdin = _stdin(steps, given, passwords)
+            registered.append(step(steps, service, *given.flags, stdin=stdin, opts=opts))
+    return registered
+
+
+def step(
+    steps: Steps,
+    service: NodeService,
+    *flags: str | Sequence[str],
+    opts: pulumi.ResourceOptions,
+    stdin: pulumi.Input[str] | None = None,
+) -> pulumi.Resource:
+    """Register the step of a service, whose deletion runs the same command with `--remove`."""
+    create = steps.command(service.command, *flags)
+    delete = steps.command(service.command, "--remove")
+    name = steps.name(service)
+    return steps.machine.run(name, create=create, delete=delete, stdin=stdin, opts=opts)
+
+
+def freeze(steps: Steps) -> None:
+    """Keep the services of a lost machine in the state, because their deletion would connect.
+
+    Those of `Moment.FILES` are registered with its other files, which freezes them too.
+    """
+    steps.freeze(*(each for each in SERVICES if each.moment is not Moment.FILES))
+
+
+def _stdin(steps: Steps, given: ServiceInput, passwords: _Passwords) -> pulumi.Input[str] | None:
+    text = given.stdin
+    if text is None:
+        return None
+    if not given.needs:
+        # It is no secret, so a preview shows which lines change.
+        return text()
+    known = {Need.OWNER: steps.context.owner, Need.ROOT_LOGINS: steps.context.root.logins}
+    needed = [
+        known[each] if isinstance(each, Need) else passwords[each.name] for each in given.needs
+    ]
+    return pulumi.Output.secret(pulumi.Output.all(*needed).apply(lambda values: text(*values)))

@@ -1,0 +1,168 @@
+"""The table of the optional services that an instance may have on its node.
+
+A row has two modules. `render/NAME.py` says when the service is due and what its step gets; see
+`render.services`. Its `module` in the agent installs it, recognises it and removes it; see
+`agent.member.units.services`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.advice.text import Text
+from etcd_component.shared.machine.paths import CONFIGURATIONS
+
+if TYPE_CHECKING:
+    from etcd_component.shared.machine.paths import Paths
+
+
+class Moment(Enum):
+    """What the step of a service waits for in an update."""
+
+    FILES = auto()
+    """Its node has etcd's files. The member may not run yet, and no step waits for this one."""
+    USERS = auto()
+    """The cluster runs, and has its declared users."""
+    ROLLOUT = auto()
+    """All members run with the declared files, and root has its declared password."""
+
+
+class Announcement(NamedTuple):
+    """What a preview says that instances do, with `<singular|plural>` for the forms of a verb."""
+
+    on: str
+    off: str
+    changed: str
+
+
+@dataclass(frozen=True)
+class NodeService:
+    """An optional service. Releases record `name` and `command`, so neither may ever change."""
+
+    name: str
+    """The end of its step's name, and its name in facts and in `--prune`."""
+    command: str
+    """The command of the agent that installs it, and removes it with `--remove`."""
+    help: str
+    """The help text of that command, on one line."""
+    module: str
+    """Its module below `etcd_component.agent`."""
+    moment: Moment | None
+    """None if a module of `resources/steps` registers the step by rules of its own."""
+    needs_data_disk: bool
+    """Whether its command is refused while the disk of the data is missing."""
+    words: str
+    """What a finding calls it."""
+    announcement: Announcement | None
+    """None if the preview has sentences of its own for the service's settings, or says nothing."""
+    removed: str
+    """The last line of `--remove`, with the fields `cluster` and `name`."""
+    kept: str
+    """The same during an adoption that leaves it to the former stack; empty if it does not stay."""
+    units: tuple[str, ...] = ()
+    """The suffixes of the units that it may have. A name proves no ownership: see `module`."""
+    without: str = ""
+    """How to do without it, if somebody else's unit has the name of one of `units`."""
+    options: str = "RemovableOptions"
+    """The class of the command's options in `agent.runtime.options`."""
+    limit: int = 120
+    """The time limit of the command in seconds."""
+
+    def unit(self, paths: Paths) -> str:
+        """Return the name of its units, without their suffix.
+
+        Cluster names have no underscores, so no cluster's unit has the name of another one's
+        service.
+        """
+        return f"{paths.unit.removesuffix('.service')}_{self.name}"
+
+    def unit_names(self, paths: Paths) -> tuple[str, ...]:
+        """Return the names of all units that it may have."""
+        return tuple(self.unit(paths) + suffix for suffix in self.units)
+
+
+BACKUP = NodeService(
+    name="backup",
+    command="backup-config",
+    help="take backups from now on (settings on stdin)",
+    module="backup.schedule",
+    moment=Moment.USERS,
+    needs_data_disk=False,
+    words=Text("the timer of {etcd_backup}"),
+    announcement=None,
+    removed="{cluster}: no more backups are taken here; those that were taken stay",
+    kept="{cluster}: backups go on, since the adoption has not finished",
+    units=(".service", ".timer"),
+    without=Text("turn {etcd_backup} off"),
+    limit=900,  # It may install age.
+)
+DEFRAG = NodeService(
+    name="defrag",
+    command="defrag-config",
+    help="defragment by rule from now on (settings on stdin)",
+    module="defrag.schedule",
+    moment=Moment.USERS,
+    needs_data_disk=False,
+    words=Text("the timer of {etcd_defrag}"),
+    announcement=None,
+    removed="{cluster}: no longer defragmented by rule here",
+    kept="{cluster}: the timer stays, since the adoption has not finished",
+    units=(".service", ".timer"),
+    without=Text("turn {etcd_defrag} off"),
+)
+EXPORTER = NodeService(
+    name="exporter",
+    command="exporter",
+    help="serve node metrics (units on stdin)",
+    module="report.exporter",
+    moment=Moment.FILES,
+    needs_data_disk=False,
+    words=Text("the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir})"),
+    announcement=Announcement(
+        on="start<s|> to export node metrics",
+        off="stop<s|> exporting node metrics",
+        changed="export<s|> node metrics with new settings",
+    ),
+    removed="{cluster}: node metrics are no longer exported",
+    kept="{cluster}: the exporter stays, since the adoption has not finished",
+    units=(".service", ".timer", ".socket", "@.service"),
+    without=Text("set {etcd_exporter_port:0}, without {etcd_textfile_dir}"),
+)
+LEADER_ZONE = NodeService(
+    name="leader-zone",
+    command="leader-zone",
+    help="prefer these voters in every handover from now on",
+    module="member.turns.leader_zone",
+    moment=None,
+    needs_data_disk=False,
+    words=Text("the preference of {etcd_leader_zone}"),
+    announcement=None,
+    removed="{name}: handovers prefer no member",
+    kept="",
+    options="LeaderZoneOptions",
+)
+PIGSTY_PATHS = NodeService(
+    name="pigsty-paths",
+    command="pigsty-paths",
+    help="keep copies of the certificate files where Pigsty expects them",
+    module="pki.pigsty_paths",
+    # Until its adoption, a member reads its certificate from these files.
+    moment=Moment.ROLLOUT,
+    needs_data_disk=False,
+    words=Text("the files of {etcd_pigsty_paths}"),
+    announcement=None,
+    removed=f"Pigsty's files in {CONFIGURATIONS} are as they were before",
+    kept="Pigsty's files stay, since the adoption has not finished",
+    options="PigstyOptions",
+)
+
+SERVICES: tuple[NodeService, ...] = (
+    BACKUP,
+    DEFRAG,
+    EXPORTER,
+    LEADER_ZONE,
+    PIGSTY_PATHS,
+)
+"""Command lines list services in this order, so another order would run their steps again."""
