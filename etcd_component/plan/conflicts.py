@@ -22,7 +22,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
-            yield _conflict(plan, ruling, request.denial)
+            yield Problem.at(plan.place, ruling.finding(request.denial))
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
@@ -46,14 +46,7 @@ def _refused(
     for request in asked:
         ruling = table.decide(situation, request.operation, update)
         if ruling.is_refused:
-            yield _conflict(plan, ruling, request.denial)
-
-
-def _conflict(plan: ClusterPlan, ruling: table.Ruling, denial: str) -> Problem:
-    """Return a refusal of the table. Its rows have names already, so they share one code."""
-    found = ruling.finding(denial)
-    text = Coded("operation-conflict", "{reason}", reason=found.problem, rule=ruling.rule)
-    return Problem(plan.place, text, found.fix)
+            yield Problem.at(plan.place, ruling.finding(request.denial))
 
 
 def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
@@ -86,7 +79,8 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
         return
     for operation in _needing_etcd(plan):
         if (ruling := table.decide(situation, operation, cure)).is_refused:
-            yield _conflict(plan, ruling, Coded("ca-expired", "its CA has expired,"))
+            denial = Coded("ca-expired", "its CA has expired,")
+            yield Problem.at(plan.place, ruling.finding(denial))
             return
 
 

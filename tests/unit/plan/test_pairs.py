@@ -99,7 +99,7 @@ def test_generation_of_the_password_that_root_has_cannot_be_lowered():
     _, _, finished = update("created", Operation.PASSWORD_ROTATION)
     (refusal,) = refused(finished, CREATED)
     assert refusal == MUST_STAY
-    assert refusal == Code("operation-conflict", rule="revert-of-new-password")
+    assert refusal == Code("revert-of-new-password")
 
 
 @each_operation

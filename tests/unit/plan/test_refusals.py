@@ -77,7 +77,7 @@ def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     before = state_after(recorded(learner))
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
     assert refusals == Code("version-change-unsupported", desired="3.7.1")
-    assert "etcd-2 is a learner" in refusals.text
+    assert refusals == Code("version-change-with-learner")
     (found,) = conflicts.must_wait(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
     assert found == Code("operation-denied", names="etcd-2", operation=Operation.GROW)
     assert found.text == "etcd-2 cannot join while the same update begins the upgrade"
@@ -100,7 +100,7 @@ def test_an_interrupted_change_of_version_may_be_continued_or_reverted() -> None
     assert refusals_of(before, cluster(3, version="3.5.35")) == []
     (refusals,) = refusals_of(before, cluster(3, version="3.7.1"))
     assert refusals == Code("version-change-unsupported", desired="3.7.1")
-    assert "so an earlier version change is incomplete" in refusals.text
+    assert refusals == Code("version-change-incomplete")
 
 
 @pytest.mark.parametrize(
@@ -182,7 +182,7 @@ def test_a_half_done_join_lets_no_further_member_into_a_change_of_version(change
     assert joining.under_way == {Operation.GROW}
     assert not [*conflicts.must_wait(plan_of(joining, cluster(3, version="3.6.14")))]
     (found,) = conflicts.must_wait(plan_of(joining, cluster(3, version=version)))
-    assert found == Code("operation-conflict", rule="version-during-join")
+    assert found == Code("version-during-join")
 
     both = dataclasses.replace(joining, under_way=joining.under_way | {change})
     (found,) = conflicts.must_wait(plan_of(both, cluster(3, version=version)))

@@ -106,7 +106,7 @@ def test_a_cluster_with_the_setting_rotates_only_to_a_ca_for_logins():
     own = {"ca_trusted": (2, "external"), "ca_signing": 2, "cert_logins": True}
     assert errors(state, **generated, cert_logins=True) == []
     assert errors(state, **own, ca_cert=ANOTHER) == []
-    assert errors(state, **generated)[0] == Code("operation-conflict", rule="ca-with-end-of-logins")
+    assert errors(state, **generated)[0] == Code("ca-with-end-of-logins")
     assert errors(state, **own, ca_cert=ORDINARY)[0] == Code("external-ca-not-for-logins")
 
 

@@ -43,7 +43,7 @@ def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
     previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
     assert [*conflicts.must_wait(plan_of(previous, cluster(1)))] == []
     (problem,) = conflicts.must_wait(plan_of(previous, cluster(1, root_password_generation=2)))
-    assert problem == Code("operation-conflict", rule="access-with-password-change")
+    assert problem == Code("access-with-password-change")
     assert problem.text == (
         "user app cannot be removed in an update that changes root's password, because their"
         " removal needs the previous one"

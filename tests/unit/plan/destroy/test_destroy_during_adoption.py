@@ -19,5 +19,5 @@ def test_no_user_is_removed_by_the_update_that_takes_the_destroy_back():
 
     with_user = replace(record, declared={**record.declared, "users": {"app": []}})
     (found,) = conflicts.must_wait(plan_of(with_user, model))
-    assert found == Code("operation-conflict", rule="access-during-destroy")
+    assert found == Code("access-during-destroy")
     assert found == Code("operation-denied", names="user app", operation=Operation.REMOVE_ACCESS)

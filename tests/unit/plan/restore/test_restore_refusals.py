@@ -115,7 +115,7 @@ def test_a_restore_that_has_begun_is_neither_moved_nor_abandoned(three: LastUpda
     assert moved.text == "etcd_restore: restore 1 began on etcd-1, not on etcd-2"
     assert lost.remedy.steps == moved.remedy.steps == (Edit("etcd_restore.number", 2),)
     (abandoned,) = of_restore(switched, cluster(3, backup=Backup()))
-    assert abandoned == Code("operation-conflict", rule="revert-of-serving-restore")
+    assert abandoned == Code("revert-of-serving-restore")
     assert abandoned.text == (
         "etcd_restore must stay, with number: 1, while the restore has not finished, and a member"
         " serves the restored data already"
