@@ -164,6 +164,18 @@ class Cluster:
         """The name of the systemd unit. Clusters that share a node have different ones."""
         return "etcd.service" if self.name == "etcd" else f"etcd-{self.name}.service"
 
+    def services_of(self, instance: Instance) -> list[str]:
+        """Return an instance's services as release 0.4 named them; kept for its programs.
+
+        The package itself asks `render.services`, which has all of them.
+        """
+        wanted = {
+            "backup": self.settings.backup and not instance.learner,
+            "defrag": self.settings.defrag,
+            "exporter": instance.exporter_port or instance.textfile_dir,
+        }
+        return [name for name, is_wanted in wanted.items() if is_wanted]
+
     def peers_of(self, instance: Instance) -> str:
         """The other instances, without lost ones, as `name=peer-url,...`."""
         peers = [peer for peer in self.present if peer.seq != instance.seq]

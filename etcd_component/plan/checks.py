@@ -82,7 +82,7 @@ BEFORE_SUMMARY: Final = tuple(takewhile(lambda stage: stage is not CheckStage.AD
 OF_MACHINES: Final = frozenset(
     {CheckStage.MACHINES, CheckStage.ABSENT, CheckStage.UNDO_DESTROY, CheckStage.CONNECTIONS}
 )
-"""These stages judge only what machines have answered, so a review without machines skips them."""
+"""The stages that judge only the answers of machines. A review without machines skips them."""
 PREFLIGHT: Final = tuple(
     stage for stage in BEFORE_SUMMARY if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
 )

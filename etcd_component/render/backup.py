@@ -6,7 +6,7 @@ from typing import Any
 
 from etcd_component.model import Backup, BackupTarget, Cluster, Instance, Settings
 from etcd_component.model.backup import USER
-from etcd_component.render.service_input import Need, ServiceInput
+from etcd_component.render.service_input import ServiceInput, StepValue
 from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.io.proxy import Proxy
 from etcd_component.shared.protocol.backup_settings import SCHEMA
@@ -24,7 +24,9 @@ def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
     """Return the settings, with the password of the user that takes backups."""
     backup = cluster.settings.backup
     assert backup is not None
-    return ServiceInput(partial(settings, cluster, backup, instance), (Need.OWNER, backup.user))
+    return ServiceInput(
+        partial(settings, cluster, backup, instance), (StepValue.OWNER, backup.user)
+    )
 
 
 def settings(

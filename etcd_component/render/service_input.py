@@ -7,7 +7,7 @@ from enum import Enum, auto
 from etcd_component.model import User
 
 
-class Need(Enum):
+class StepValue(Enum):
     """A value that only a resource knows."""
 
     OWNER = auto()
@@ -22,6 +22,6 @@ class ServiceInput:
 
     stdin: Callable[..., str] | None = None
     """Returns the text, given the values of `needs`. The text is a secret if it has any."""
-    needs: tuple[Need | User, ...] = ()
+    needs: tuple[StepValue | User, ...] = ()
     """A user stands for its password, which `Moment.FILES` is too early for."""
     flags: tuple[str, ...] = ()

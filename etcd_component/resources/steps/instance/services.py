@@ -6,7 +6,7 @@ from types import MappingProxyType
 import pulumi
 
 from etcd_component.render import services
-from etcd_component.render.service_input import Need, ServiceInput
+from etcd_component.render.service_input import ServiceInput, StepValue
 from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.shared.machine.node_services import SERVICES, Moment, NodeService
 
@@ -58,8 +58,8 @@ def _stdin(steps: Steps, given: ServiceInput, passwords: _Passwords) -> pulumi.I
     if not given.needs:
         # It is no secret, so a preview shows which lines change.
         return text()
-    known = {Need.OWNER: steps.context.owner, Need.ROOT_LOGINS: steps.context.root.logins}
+    known = {StepValue.OWNER: steps.context.owner, StepValue.ROOT_LOGINS: steps.context.root.logins}
     needed = [
-        known[each] if isinstance(each, Need) else passwords[each.name] for each in given.needs
+        known[each] if isinstance(each, StepValue) else passwords[each.name] for each in given.needs
     ]
     return pulumi.Output.secret(pulumi.Output.all(*needed).apply(lambda values: text(*values)))
