@@ -1,6 +1,23 @@
 """An SSH login on one machine."""
 
 from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final
+
+OWN_USER: Final = ""
+OWN_PORT: Final = 0
+"""With `Transport.OPENSSH`, these leave the user and the port to each person's configuration."""
+AUTHORITY: Final = "@cert-authority "
+"""How a pinned `host_key` begins if it is the key of a host CA."""
+
+
+class Transport(StrEnum):
+    """The SSH client that runs the steps."""
+
+    BUILTIN = "builtin"
+    """That of Pulumi's plugin. The login is complete, with its private key."""
+    OPENSSH = "openssh"
+    """The system's `ssh`. The login has only what the stack says, so it is the same for all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,7 +32,7 @@ class KnownMachine:
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """An SSH login with everything that a connection needs; no configuration is read later.
+    """An SSH login. With the built-in transport, no configuration is read later.
 
     `private_key` is PEM or OpenSSH text, or None to use the SSH agent. `host_key` is the expected
     host key as `ssh-ed25519 AAAA…`, or None if host keys are not checked.
@@ -48,6 +65,18 @@ class Login:
     """Further keys that known_hosts has for the server of a client. `ssh` accepts them too."""
     obstacle: tuple[str, ...] = ()
     """A problem and its fix, if nothing may connect to this server of a client."""
+    transport: Transport = Transport.BUILTIN
+    """With OPENSSH, `host` is the name that `ssh` is given, `bastion` is only the stack's, there is
+    no private key, and `sudo` is left out for a person who turns out to log in as root."""
+    key_file: str = ""
+    """For OPENSSH, the stack's key file as it is written: relative to the project, or with `~/`."""
+    principal: str = ""
+    """The name that the machine's certificate must have, if `host_key` is that of a CA."""
+
+    @property
+    def uses_openssh(self) -> bool:
+        """Whether the system's `ssh` connects by each person's own configuration."""
+        return self.transport is Transport.OPENSSH
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
         """Return its own machine under this name, or none if it has no host key."""

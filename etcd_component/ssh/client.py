@@ -1,6 +1,8 @@
-"""Runs the system's `ssh` with the configuration of a login, and no other.
+"""Commands on machines, through the system's `ssh`.
 
-Keys are written to a private temporary directory, never to an argument list or the environment.
+A login of the built-in transport gets a configuration of ours, and no other. One of OpenSSH's goes
+through the launcher, as its steps do. Keys are written to a private temporary directory,
+never to an argument list or the environment.
 """
 
 import contextlib
@@ -19,7 +21,8 @@ from typing import Any, BinaryIO
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh import launcher, sharing
+from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 
@@ -54,11 +57,27 @@ class SshClient:
 
     directory: Path
     login: Login
+    dial_seconds: int = _DIAL_SECONDS
 
-    def start(self, *arguments: str, **streams: Any) -> subprocess.Popen[bytes]:
-        """Start `ssh` with further arguments."""
+    def start(
+        self, line: str, *options: str, before: str = "", **streams: Any
+    ) -> subprocess.Popen[bytes]:
+        """Start `ssh` with these options, to run `before` and then the command line.
+
+        With OpenSSH's transport it logs in first, and raises NoLoginError or InspectionError.
+        """
+        if not self.login.uses_openssh:
+            argv = ["ssh", "-F", str(self.directory / "config"), "-T", *options, _NODE]
+            line = before + line
+        elif self.login.lacks_host_key:
+            argv = launcher.for_command(
+                self.login, self.dial_seconds, before, options, self.directory
+            )
+        else:
+            sharing.log_in(self.login, self.dial_seconds)
+            argv = launcher.for_command(self.login, self.dial_seconds, before, options)
         return subprocess.Popen(
-            ["ssh", "-F", str(self.directory / "config"), *arguments],
+            [*argv, line],
             env=_without_prompts(),
             # With a bastion, `ssh` starts a second process, which must be killed too.
             start_new_session=True,
@@ -69,7 +88,8 @@ class SshClient:
         """The login with the host keys that a successful connection has learned on first use."""
         if login.first_use and not login.host_key:
             known = (self.directory / f"{alias}.known").read_text(encoding="utf-8")
-            login = replace(login, host_key=" ".join(known.split()[1:3]))
+            line = next((each for each in known.splitlines() if each.startswith(alias)), "")
+            login = replace(login, host_key=" ".join(line.split()[1:3]))
         bastion = self.with_host_keys(login.bastion, _BASTION) if login.bastion else None
         return replace(login, bastion=bastion)
 
@@ -97,6 +117,8 @@ def prepare(
         directory.mkdir(mode=0o700)
     except FileNotFoundError:  # The directory above it was removed with all keys in it.
         raise InspectionError("this run has ended") from None
+    if login.uses_openssh:
+        return SshClient(directory, login, dial_seconds)
     text = f"ConnectTimeout {dial_seconds}\n"
     text += "".join(
         _host_section(alias, logins, directory, key_type) for alias, logins in hosts.items()
@@ -214,12 +236,9 @@ def start_command(
     stdin: _Stream = subprocess.PIPE,
     stdout: _Stream = subprocess.PIPE,
     stderr: _Stream = subprocess.PIPE,
-    *,
-    verbose: bool = False,
 ) -> subprocess.Popen[bytes]:
-    """Start a command on a node."""
-    streams = {"stdin": stdin, "stdout": stdout, "stderr": stderr}
-    return client.start("-Tv" if verbose else "-T", _NODE, command, **streams)
+    """Start a command on a node. Raises what `SshClient.start` does."""
+    return client.start(command, stdin=stdin, stdout=stdout, stderr=stderr)
 
 
 def run_command(
@@ -261,7 +280,11 @@ def session(
     """
     data = stdin if isinstance(stdin, bytes) else None
     source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
-    process = start_command(client, f"echo {_STARTED}; {command}", source, verbose=verbose)
+    streams = {"stdin": source, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    try:
+        process = client.start(command, *["-v"] * verbose, before=f"echo {_STARTED}; ", **streams)
+    except NoLoginError as failed:
+        return SshSession(UNREACHABLE, "", failed.log)
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
     except subprocess.TimeoutExpired as expired:
@@ -288,7 +311,8 @@ def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
     Without input, a server sends nothing and ends. Raises InspectionError after `seconds`.
     """
     process = client.start(
-        *("-Ts", _NODE, "sftp"),
+        "sftp",
+        "-s",
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

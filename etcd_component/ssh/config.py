@@ -14,6 +14,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.model.login import Login
 from etcd_component.ssh import tools
 from etcd_component.ssh.errors import LoginError
 from etcd_component.ssh.paths import is_file
@@ -134,6 +135,15 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
         ),
         proxy_command=first("proxycommand"),
     )
+
+
+def own_config(login: Login) -> HostConfig:
+    """Return what this person's configuration makes of a login of OpenSSH's transport.
+
+    Raises LoginError.
+    """
+    port, user = login.port or None, login.user or None
+    return read_host_config(login.host, port=port, user=user, home=Path.home())
 
 
 def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:

@@ -19,6 +19,15 @@ class InspectionError(ReportedError):
     """A node cannot be inspected; the message is the reason."""
 
 
+class NoLoginError(ConnectionError):
+    """`ssh` could not log in, so no command has started. `log` is what it has printed."""
+
+    def __init__(self, log: str) -> None:
+        """Keep the log."""
+        self.log = log
+        super().__init__(log.strip().rpartition("\n")[2])
+
+
 @contextlib.contextmanager
 def collect_findings(findings: list[tuple[str, str]]) -> Iterator[None]:
     """Append the findings of a LoginError to a list instead of raising it."""

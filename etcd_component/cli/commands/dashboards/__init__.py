@@ -78,8 +78,9 @@ def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Po
         ssh_client = client.prepare(monitor.login, Path(name, "ssh"), dial_seconds=_DIAL_SECONDS)
         with log.open("wb") as stderr:
             process = ssh_client.start(
-                *("-N", "-T", "-oLogLevel=INFO", "-oExitOnForwardFailure=yes", *_KEEPALIVE),
-                *("-L", f"127.0.0.1:{port}:{target}", "node"),
+                "",
+                *("-N", "-oLogLevel=INFO", "-oExitOnForwardFailure=yes", *_KEEPALIVE),
+                *("-L", f"127.0.0.1:{port}:{target}"),
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=stderr,

@@ -1,0 +1,140 @@
+"""The arguments of `launcher.sh`, by which steps and our own commands reach the system's `ssh`.
+
+They are words NAME=VALUE, followed by the command line. A step records the first group, which is
+the same for every person, so later releases must go on reading it.
+
+| name | value; without it |
+|---|---|
+| `host` | the name that `ssh` is given |
+| `port`, `user` | the stack's; those of the person's configuration, else 22 and root |
+| `key` | the stack's key file, which is offered before the person's keys |
+| `pin` | the only lines of known_hosts that count, or `own` for the person's; no check |
+| `name` | what a host certificate must name |
+| `via`, `via_port`, ... | the same for the stack's bastion; the person's proxy, if any |
+| `upload` | the link in `own_directory()` to the file that is sent; standard input |
+
+| only for our own commands | value |
+|---|---|
+| `seconds`, `pauses` | the limit of a connection, and the pauses between attempts |
+| `before` | shell code that runs before the line |
+| `options` | options of `ssh` without blanks, which outrank the launcher's |
+| `learn` | a directory that gets the host keys of a first use; nothing is shared then |
+
+With an empty line it only logs in, and prints the socket of the shared connection. A line that
+begins with sudo runs in root's home, and without sudo if the person logs in as root.
+"""
+
+import os
+import stat
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
+from importlib import resources
+from pathlib import Path
+from typing import Final
+
+from etcd_component.model.login import AUTHORITY, OWN_PORT, OWN_USER, Login, Transport
+from etcd_component.ssh.errors import InspectionError
+
+NAME: Final = "etcd-ssh"
+"""The launcher's `$0`, which marks a step in the state, and begins its own messages."""
+_BASTION: Final = "via"
+_FIRST_ARGUMENT: Final = 4
+
+
+@cache
+def script() -> str:
+    """Return the launcher without comments and indentation, because every step records it."""
+    text = (resources.files(__package__) / "launcher.sh").read_text(encoding="utf-8")
+    lines = (line.strip() for line in text.splitlines())
+    return "\n".join(line for line in lines if line and not line.startswith("#"))
+
+
+def interpreter(login: Login, **more: str) -> list[str]:
+    """Return the program that runs its next argument on the machine, with further arguments."""
+    values = dict(_words(login, "host", ""))
+    if login.bastion:
+        values |= _words(login.bastion, _BASTION, f"{_BASTION}_")
+    words = [f"{name}={value}" for name, value in values.items() if value]
+    return ["/bin/sh", "-c", script(), NAME, *words, *(f"{k}={v}" for k, v in more.items())]
+
+
+def for_command(
+    login: Login,
+    seconds: int,
+    before: str = "",
+    options: Sequence[str] = (),
+    learn: Path | None = None,
+) -> list[str]:
+    """Return the same for one of our own commands, which does not wait for a machine to boot."""
+    return interpreter(
+        login,
+        seconds=str(seconds),
+        pauses="",
+        before=before,
+        options=" ".join(options),
+        learn=str(learn or ""),
+    )
+
+
+def _words(hop: Login, host: str, prefix: str) -> Iterator[tuple[str, str]]:
+    keys = filter(None, (hop.host_key, *hop.other_host_keys))
+    yield host, hop.host
+    yield f"{prefix}port", str(hop.port or "")
+    yield f"{prefix}user", hop.user
+    yield f"{prefix}key", hop.key_file
+    yield f"{prefix}name", hop.principal
+    yield f"{prefix}pin", "\n".join(map(_known_hosts_line, keys))
+
+
+def _known_hosts_line(key: str) -> str:
+    marker = AUTHORITY if key.startswith(AUTHORITY) else ""
+    return f"{marker}* {key.removeprefix(AUTHORITY)}"
+
+
+def arguments(program: Sequence[str]) -> Mapping[str, str] | None:
+    """Return the arguments of an `interpreter` of any release; None if it is no launcher."""
+    if tuple(program[_FIRST_ARGUMENT - 1 : _FIRST_ARGUMENT]) != (NAME,):
+        return None
+    return dict(word.partition("=")[::2] for word in program[_FIRST_ARGUMENT:])
+
+
+def login_of(values: Mapping[str, str], *, sudo: bool) -> Login:
+    """Return the login that these `arguments` stand for."""
+    bastion = _hop(values, _BASTION, f"{_BASTION}_") if _BASTION in values else None
+    return _hop(values, "host", "", sudo=sudo, bastion=bastion)
+
+
+def _hop(
+    values: Mapping[str, str],
+    host: str,
+    prefix: str,
+    *,
+    sudo: bool = False,
+    bastion: Login | None = None,
+) -> Login:
+    keys = [line.replace("* ", "", 1) for line in values.get(f"{prefix}pin", "").splitlines()]
+    return Login(
+        host=values[host],
+        port=int(values.get(f"{prefix}port", OWN_PORT)),
+        user=values.get(f"{prefix}user", OWN_USER),
+        sudo=sudo,
+        host_key=keys[0] if keys else None,
+        other_host_keys=tuple(keys[1:]),
+        bastion=bastion,
+        transport=Transport.OPENSSH,
+        key_file=values.get(f"{prefix}key", ""),
+        principal=values.get(f"{prefix}name", ""),
+    )
+
+
+def own_directory() -> Path:
+    """Return the launcher's private directory, which it creates. Raises InspectionError."""
+    path = Path(f"/tmp/{NAME}-{os.geteuid()}")  # noqa: S108 - its owner is checked
+    try:
+        path.mkdir(0o700, exist_ok=True)
+        found = path.lstat()
+    except OSError as error:
+        raise InspectionError(f"{path} cannot be created: {error.strerror}") from None
+    if found.st_uid != os.geteuid() or not stat.S_ISDIR(found.st_mode):
+        raise InspectionError(f"{path} is not a directory of yours; remove it")
+    return path

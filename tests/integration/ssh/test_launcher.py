@@ -1,0 +1,268 @@
+"""The launcher with OpenSSH's client and server, and what a person's configuration may do."""
+
+import getpass
+import os
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from etcd_component.model.login import AUTHORITY, OWN_PORT, OWN_USER, Login, Transport
+from etcd_component.ssh import client, launcher, sharing
+from tests import sshd
+from tests.ports import free_port
+from tests.waiting import NEVER, until
+
+pytestmark = pytest.mark.root
+
+
+def public(path):
+    return " ".join(path.with_suffix(".pub").read_text().split()[:2])
+
+
+@pytest.fixture(scope="module")
+def folder():
+    with tempfile.TemporaryDirectory(prefix="sshd-", dir="/tmp") as name:
+        yield Path(name)
+
+
+@pytest.fixture(scope="module")
+def server(folder, request):
+    """Its host certificate names `certified`, and it accepts every variable."""
+    sshd.make_key(folder / "ca")
+    sshd.make_key(folder / "signed")
+    signing = ["ssh-keygen", "-qhs", "ca", "-I", "host", "-n", "certified", "signed.pub"]
+    subprocess.run(signing, cwd=folder, check=True)
+    settings = {"HostKey": str(folder / "signed"), "AcceptEnv": "*", "MaxStartups": "100"}
+    with sshd.running(
+        folder, request, HostCertificate=str(folder / "signed-cert.pub"), **settings
+    ) as running:
+        yield running
+
+
+@pytest.fixture
+def configure(tmp_path, folder, server, monkeypatch):
+    """A function that writes the person's configuration, in which every name is the server."""
+    home = tmp_path / "a home"
+    (home / ".ssh").mkdir(parents=True)
+    monkeypatch.setenv("HOME", str(home))
+    monkeypatch.delenv("SSH_AUTH_SOCK", raising=False)
+    (home / "known").write_text(f"* {public(folder / 'signed')}\n")
+
+    def write(first=""):
+        file = home / ".ssh" / "config"
+        file.write_text(
+            f"{first}\nHost *\nHostName 127.0.0.1\nPort {server.port}\nIdentitiesOnly yes\n"
+            f'IdentityFile {folder}/user\nUserKnownHostsFile "{home}/known"\n'
+        )
+        return file
+
+    write()
+    return write
+
+
+@pytest.fixture
+def login(folder, server):
+    pin = public(folder / "signed")
+    return Login("node", OWN_PORT, OWN_USER, host_key=pin, transport=Transport.OPENSSH)
+
+
+def step(login, line, stdin="", **more):
+    """Run a line as the plugin does, which returns only when both pipes are closed."""
+    return subprocess.run(
+        [*launcher.interpreter(login, **{"pauses": ""} | more), line],
+        input=stdin,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=NEVER,
+    )
+
+
+def connection(login):
+    done = step(login, "printenv SSH_CONNECTION")
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_a_line_gets_its_input_and_returns_its_streams_and_status(configure, login):
+    done = step(login, "sh -s", "echo out; echo err >&2; exit 3")
+    assert (done.returncode, done.stdout, done.stderr) == (3, "out\n", "err\n")
+
+
+def test_no_personal_option_alters_a_step(configure, login, tmp_path, monkeypatch):
+    monkeypatch.setenv("PERSONAL", "sent")
+    configure(
+        "IgnoreUnknown UseKeychain\nUseKeychain yes\nStdinNull yes\nRemoteCommand echo other\n"
+        "RequestTTY force\nSessionType none\nForkAfterAuthentication yes\nForwardAgent yes\n"
+        f"PermitLocalCommand yes\nLocalCommand touch {tmp_path}/ran\nSendEnv PERSONAL\n"
+        f"SetEnv ALSO=sent\nRemoteForward {tmp_path}/none/socket localhost:1\nLogLevel DEBUG\n"
+        f"ExitOnForwardFailure yes\nControlMaster yes\nControlPath {tmp_path}/master\n"
+        "ControlPersist yes"
+    )
+    done = step(login, "sh -s", 'echo "[$PERSONAL$ALSO$SSH_TTY$SSH_AUTH_SOCK]"')
+    assert (done.returncode, done.stdout, done.stderr) == (0, "[]\n", "")
+    assert [path.name for path in tmp_path.iterdir()] == ["a home"]
+
+
+@pytest.mark.parametrize("hop", ["node", "bastion"])
+def test_no_personal_option_weakens_a_pin(configure, login, folder, tmp_path, hop):
+    file = configure(
+        "StrictHostKeyChecking no\nNoHostAuthenticationForLocalhost yes\nUpdateHostKeys yes\n"
+        f"KnownHostsCommand /bin/echo * {login.host_key}\nControlMaster auto\n"
+        f"ControlPath /tmp/{tmp_path.name}-{os.getpid()}\nGlobalKnownHostsFile {tmp_path}/known"
+    )
+    (tmp_path / "known").write_text(f"* {login.host_key}\n")
+    right = replace(login, bastion=replace(login, host="gate"))
+    other = public(folder / "ca")
+    wrong = {
+        "node": replace(right, host_key=other),
+        "bastion": replace(right, bastion=replace(right.bastion, host_key=other)),
+    }[hop]
+    own = ["ssh", "-F", file, "-lroot", "node", "echo open; cat"]
+    with subprocess.Popen(own, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as personal:
+        assert personal.stdout.readline() == b"open\n"
+        assert connection(right)
+        done = step(wrong, "echo ran")
+    assert (done.returncode, done.stdout) == (255, "")
+    assert f"Host key for {hop} has changed" in done.stderr
+
+
+def test_a_pinned_authority_vouches_only_for_the_pinned_name(configure, login, folder):
+    configure("HostKeyAlias certified")
+    login = replace(login, host_key=AUTHORITY + public(folder / "ca"))
+    assert connection(replace(login, principal="certified"))
+    done = step(replace(login, principal="another"), "echo ran")
+    assert (done.returncode, done.stdout) == (255, "")
+    assert "name is not a listed principal" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "way",
+    [
+        "ProxyJump one,two",
+        "ProxyCommand ssh -F ~/.ssh/config -lroot -W %h:%p one",
+        "ProxyJump two\nMatch originalhost two\nProxyJump one",
+    ],
+)
+def test_steps_share_one_login_through_a_proxy(configure, login, way):
+    configure(f"Host node\n{way}\nHost one two\nUser root")
+    assert connection(login) == connection(login)
+
+
+def test_commands_that_start_at_once_share_one_login(configure, login):
+    configure("Host node\nProxyJump root@one")
+
+    def ask(_):
+        return client.run_once(login, "printenv SSH_CONNECTION", b"", NEVER)[1]
+
+    with ThreadPoolExecutor(3) as pool:
+        assert {*pool.map(ask, range(3))} == {connection(login)}
+
+
+def test_a_hop_asks_nothing(configure, login, tmp_path, monkeypatch):
+    askpass = tmp_path / "askpass"
+    askpass.write_text(f"#!/bin/sh\ntouch {tmp_path}/asked; echo yes")
+    askpass.chmod(0o700)
+    monkeypatch.setenv("SSH_ASKPASS", str(askpass))
+    monkeypatch.setenv("SSH_ASKPASS_REQUIRE", "force")
+    configure("Host node\nProxyJump root@one\nHost one\nUserKnownHostsFile /dev/null")
+    done = step(login, "echo ran")
+    assert (done.returncode, done.stdout) == (255, "")
+    assert "Host key verification failed" in done.stderr
+    assert not (tmp_path / "asked").exists()
+
+
+def test_the_words_of_a_failing_proxy_are_shown(configure, login, server):
+    configure("ProxyCommand sh -c 'echo the token has expired >&2'")
+    lines = step(login, "echo ran").stderr.splitlines()
+    assert lines[0] == "the token has expired"
+    assert lines[-1] == f"etcd-ssh: no login as root@node port {server.port} through a proxy"
+
+
+def test_only_the_login_is_retried(configure, login, tmp_path):
+    tried = tmp_path / "tried"
+    proxy = tmp_path / "proxy"
+    proxy.write_text(
+        f'echo >>{tried}; [ "$(wc -l <{tried})" -gt 2 ] &&'
+        ' exec ssh -F "$HOME/.ssh/config" -lroot -W "$1" one'
+    )
+    configure(f"Host node\nProxyCommand sh {proxy} %h:%p")
+    done = step(login, "sh -s", "echo ran; exit 255", pauses="0 0 0")
+    assert (done.returncode, done.stdout) == (255, "ran\n")
+    assert done.stderr.endswith("through a proxy was lost\n")
+
+
+def test_a_refused_login_is_tried_once(configure, login, tmp_path):
+    tried = tmp_path / "tried"
+    tunnel = "ssh -F ~/.ssh/config -lroot -W %h:%p one"
+    configure(f"Host node\nUser nobody\nProxyCommand sh -c 'echo >>{tried}; exec {tunnel}'")
+    assert "Permission denied" in step(login, "echo ran", pauses="0 0").stderr
+    assert tried.read_text() == "\n"
+
+
+@pytest.mark.parametrize(
+    ("stack", "configured", "user"),
+    [
+        ("", "", "root"),
+        ("", "User alice", "alice"),
+        ("", "User bob", "bob"),
+        ("", "Match final host 127.0.0.1\nUser alice", "alice"),
+        ("admin", "User bob", "admin"),
+    ],
+)
+def test_the_user_is_the_stacks_else_the_persons_else_root(
+    configure, login, tmp_path, monkeypatch, stack, configured, user
+):
+    # For a local user alice: `ssh` takes the local name from the system, so it is renamed here.
+    me = getpass.getuser()
+    for name, script in {
+        "id": '[ "$1" = -un ] && echo alice || exec /usr/bin/id "$@"',
+        "ssh": f'case "$*" in *" -l "*) exec /usr/bin/ssh "$@";; *-TG*) ;; *) exit 9;; esac\n'
+        f'grep -qs root "${{2%/*}}/last" && exec /usr/bin/ssh "$@"\n'
+        f"/usr/bin/ssh \"$@\" | sed 's/^user {me}$/user alice/'",
+    }.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o700)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    configure(configured)
+    done = step(replace(login, user=stack, port=free_port()), "true")
+    assert f"no login as {user}@node" in done.stderr
+
+
+def test_a_line_with_sudo_runs_as_in_roots_own_login(configure, login):
+    configure()
+    done = step(login, "sudo -n sh -s -- \\\n  'a b'", 'echo "$PWD [$SUDO_UID] $1"')
+    assert done.stdout == "/root [] a b\n"
+
+
+def test_a_first_use_learns_both_host_keys(configure, login):
+    unpinned = replace(login, host_key=None, first_use=True)
+    first = replace(unpinned, bastion=replace(unpinned, host="gate"))
+    with client.prepared(first) as node:
+        assert client.run_command(node, "true", b"", NEVER)[0] == 0
+        learned = node.with_host_keys(first)
+    assert learned.host_key == learned.bastion.host_key == login.host_key
+
+
+def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monkeypatch):
+    brief = launcher.script().replace("ControlPersist=30", "ControlPersist=2")
+    monkeypatch.setattr(launcher, "script", lambda: brief)
+    kept = sharing.log_in(login, 5)
+    with sharing.kept_open(kept):
+        idle = sharing.log_in(replace(login, host="other"), 5)
+        until(lambda: not idle.exists())
+        assert kept.exists()
+    until(lambda: not kept.exists())
+
+
+def test_a_login_is_read_back_from_the_arguments(login):
+    gate = replace(login, host="gate", port=2222, user="DOMAIN\\a b", key_file="~/.ssh/gate")
+    whole = replace(
+        login, sudo=True, host_key=f"{AUTHORITY}ssh-rsa AAAA", principal="a.example", bastion=gate
+    )
+    assert launcher.login_of(launcher.arguments(launcher.interpreter(whole)), sudo=True) == whole
+    assert launcher.arguments(["/bin/sh", "-c"]) is None
