@@ -6,7 +6,7 @@
 # other file of this project. launcher.py explains the arguments. Lines that hold only a comment are not recorded.
 set -fu
 host='' port='' user='' key='' name='' pin='' via='' via_port='' via_user='' via_key='' via_name='' via_pin=''
-upload='' before='' options='' forced='' learn='' seconds=5 pauses='1 3 7'
+upload='' before='' options='' forced='' detached='' learn='' seconds=5 pauses='1 3 7'
 while [ $# -gt 1 ]; do eval "${1%%=*}=\${1#*=}" && shift; done
 fail() { printf 'etcd-ssh: %s\n' "$@" >&2 && exit 255; }
 command -v ssh >/dev/null || fail 'ssh is not installed'
@@ -19,13 +19,15 @@ if [ -L "$own" ] || [ ! -O "$own" ]; then fail "$own is not a directory of yours
 work=$(mktemp -d "$own/XXXXXX") || exit 255
 trap 'rm -rf "$work"' EXIT
 trap 'exit 255' HUP INT TERM
-# This also silences an ssh that a ProxyCommand starts.
+# Nothing may prompt, not even a ProxyCommand: a read from the terminal would stop Pulumi's plugin for good.
 export SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force
+trap '' TTIN TTOU
+unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
 
 # ssh passes this file on to the hops of a ProxyJump, but none of its options. The first value of a keyword counts.
 printf 'Include "%s"\n' "$work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$work/last" "$work/share" >"$work/config"
 # shellcheck disable=SC2086 # lists of words
-dial() { ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+-J "[$via]${via_port:+:$via_port}"} $forced "$@"; }
+dial() { $detached ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+-J "[$via]${via_port:+:$via_port}"} $forced "$@"; }
 look() { seen=$(dial -TG -- "$host" </dev/null) || fail "the SSH configuration of $host is invalid"; }
 value() { printf '%s\n' "$seen" | sed -n "s/^$1 //p"; }
 look
@@ -80,7 +82,7 @@ elif ! dial -O check -- "$host" </dev/null >/dev/null 2>&1; then
 	share='-oControlMaster=auto -oControlPersist=30'
 	for pause in ${proxy:+0} $pauses last; do
 		# shellcheck disable=SC2086 # a list of words
-		dial $share -- "$host" 'exit 0' </dev/null >/dev/null 2>"$work/log"
+		(detached=$(command -v setsid); dial $share -- "$host" 'exit 0') </dev/null >/dev/null 2>"$work/log"
 		[ $? = 255 ] || break
 		log=$(cat "$work/log") share='-oControlMaster=no -oControlPersist=no'
 		case $pause${proxy:+ proxy }$log in
@@ -103,7 +105,11 @@ esac
 [ -z "$upload" ] || exec <"$own/$upload"
 rm -f "$work/share"
 forced="$options $forced"
-dial -oControlMaster=no -oControlPersist=no -- "$host" "$before$line" || {
+# Ctrl-C kills this shell alone. The subshell lets the line finish, and still cleans up.
+(
+	[ -n "$learn" ] || trap 'rm -rf "$work"' EXIT
+	dial -oControlMaster=no -oControlPersist=no -- "$host" "$before$line"
+) || {
 	status=$?
 	[ $status != 255 ] || fail "the connection as $where was lost"
 	exit $status

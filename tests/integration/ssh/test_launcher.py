@@ -3,6 +3,7 @@
 import getpass
 import os
 import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -266,3 +267,29 @@ def test_a_login_is_read_back_from_the_arguments(login):
     )
     assert launcher.login_of(launcher.arguments(launcher.interpreter(whole)), sudo=True) == whole
     assert launcher.arguments(["/bin/sh", "-c"]) is None
+
+
+def test_a_proxy_that_prompts_fails_without_the_terminal(configure, login):
+    configure("ProxyCommand sh -c 'read answer </dev/tty || echo no terminal >&2'")
+    # As under Pulumi, the launcher is in a background group of a session with a terminal.
+    background = "import subprocess, sys; subprocess.run(sys.argv[1:], process_group=0)"
+    argv = [sys.executable, "-c", background, *launcher.interpreter(login, pauses=""), "echo ran"]
+    leader, follower = os.openpty()
+    with os.fdopen(leader), os.fdopen(follower) as terminal:
+        done = subprocess.run(
+            ["setsid", "--wait", "--ctty", *argv],
+            stdin=terminal,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=NEVER,
+        )
+    assert "no terminal" in done.stderr
+
+
+def test_a_line_finishes_when_the_plugin_kills_the_launcher(configure, login):
+    argv = [*launcher.interpreter(login), "echo started; cat"]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdout.readline() == b"started\n"
+        process.kill()
+        assert process.communicate(b"finished")[0] == b"finished"
