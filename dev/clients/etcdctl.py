@@ -15,9 +15,10 @@ from typing import Any
 
 from cryptography import x509
 
-from dev.clients.gateway import Access
+from dev.clients.gateway import Access, Dial
 from dev.lab import Lab
 from dev.lab.releases import VERSIONS
+from etcd_component.etcd_api import connection
 
 SECONDS = 30
 
@@ -28,6 +29,8 @@ class EtcdctlClient:
 
     environment: dict[str, str] = field(repr=False)
     program: Path
+    dial: Dial = connection.dial
+    """How the client of `access` connects."""
 
     @property
     def endpoints(self) -> list[str]:
@@ -114,7 +117,8 @@ class EtcdctlClient:
 
     def access(self) -> Access:
         """A client that writes through the gateway, by way of every endpoint."""
-        return Access(self.endpoints, self.context(), self.environment["ETCDCTL_PASSWORD"])
+        password = self.environment["ETCDCTL_PASSWORD"]
+        return Access(self.endpoints, self.context(), password, self.dial)
 
     def context(self) -> ssl.SSLContext:
         """The TLS context of a client of this cluster."""

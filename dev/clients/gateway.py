@@ -2,13 +2,14 @@
 
 import base64
 import os
+import socket
 import ssl
 import threading
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Self
 
-from etcd_component.etcd_api.connection import Connection, client_context
+from etcd_component.etcd_api.connection import Connection, client_context, dial
 from etcd_component.etcd_api.errors import AuthNotEnabled
 
 TIMEOUT = 2.0
@@ -16,14 +17,20 @@ TIMEOUT = 2.0
 _VALUE = 512 * 1024
 """Bytes; etcd takes requests of up to 1.5 MiB."""
 
+Dial = Callable[[str, int, float], socket.socket]
+"""Opens a TCP connection to a host and a port within so many seconds."""
+
 
 class Access:
     """Credentials that all connections share: TLS, user, password, token."""
 
-    def __init__(self, urls: Iterable[str], tls: ssl.SSLContext, password: str) -> None:
+    def __init__(
+        self, urls: Iterable[str], tls: ssl.SSLContext, password: str, dial: Dial = dial
+    ) -> None:
         """Client URLs, TLS with a client's certificate, and root's password."""
         self.urls = list(urls)
         self.tls = tls
+        self.dial = dial
         self.password = password
         self._login = {"name": "root", "password": password}
         self._lock = threading.Lock()
@@ -69,7 +76,7 @@ class Member:
     def __init__(self, url: str, access: Access) -> None:
         """Does not connect yet."""
         self._access = access
-        self._connection = Connection(url, access.tls)
+        self._connection = Connection(url, access.tls, access.dial)
         self._last_token = access.token
 
     def log_in(self) -> None:

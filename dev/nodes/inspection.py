@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
@@ -73,6 +74,12 @@ def process(lab: Lab, number: int, unit: str = "etcd") -> Process:
 def processes(lab: Lab, count: int, unit: str = "etcd") -> list[Process]:
     """The main processes on the first nodes."""
     return [process(lab, FIRST + position, unit) for position in range(count)]
+
+
+def logins(lab: Lab, number: int) -> list[tuple[str, str]]:
+    """Return the user and the source address of each SSH login since the node was cleaned."""
+    log = shell(lab, number, "journalctl --sync; journalctl -q -t sshd -t sshd-session -o cat")
+    return re.findall(r"Accepted publickey for (\S+) from (\S+) ", log)
 
 
 def journal(lab: Lab, number: int, unit: str = "etcd") -> str:

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 DROP, REJECT = "DROP", "REJECT"
 PROHIBIT = "REJECT --reject-with icmp-admin-prohibited"
 """What firewalld does."""
+NO_ROUTE = "REJECT --reject-with icmp-host-unreachable"
+"""It looks like a machine that is off."""
 RESET = "REJECT --reject-with tcp-reset"
 """The target that looks like a port on which nothing listens."""
 

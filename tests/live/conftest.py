@@ -21,6 +21,7 @@ from dev.lab.monitor import NUMBER as MONITOR
 from dev.lab.releases import RECOMMENDED
 from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import processes
+from dev.nodes.proxied import ProxiedLab, behind_proxies
 from tests.conftest import lab_of_this_process, live_unit
 
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
@@ -171,6 +172,13 @@ def nodes_with_monitor(nodes: Lab) -> Iterator[Lab]:
         yield nodes
     finally:
         nodes.remove(MONITOR)
+
+
+@pytest.fixture
+def proxied(nodes: Lab, tmp_path: Path) -> Iterator[ProxiedLab]:
+    """Clean nodes that accept SSH only through a proxy, and only with a certificate."""
+    with behind_proxies(nodes, tmp_path / "proxied") as site:
+        yield site
 
 
 def inventory(lab: Lab, count: int, **variables: object) -> dict[str, object]:

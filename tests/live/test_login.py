@@ -16,7 +16,7 @@ import yaml
 from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.nodes.inspection import FIRST, shell, traces
+from dev.nodes.inspection import FIRST, logins, traces
 from tests.live.conftest import Connect, inventory
 
 pytestmark = pytest.mark.feature("ssh")
@@ -67,12 +67,7 @@ def key_body(lab: Lab) -> str:
 
 def logins_from(lab: Lab, number: int) -> set[str]:
     """Source addresses of the SSH logins on a node since it was cleaned."""
-    log = shell(
-        lab,
-        number,
-        "journalctl -q -t sshd -t sshd-session -o cat --no-pager",
-    )
-    return set(re.findall(r"Accepted publickey for \S+ from (\S+) ", log))
+    return {source for _, source in logins(lab, number)}
 
 
 @pytest.mark.slow
