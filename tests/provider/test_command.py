@@ -14,7 +14,6 @@ from standin.output import Output
 from standin.wire import UNKNOWN, secret
 
 from tests.ports import free_port
-from tests.waiting import NEVER, has_ended
 
 from .support import Host, Served, black_hole, running, served, with_sorted_output
 
@@ -179,7 +178,7 @@ def test_delete_runs_only_the_delete_command_of_the_state() -> None:
     async def test() -> None:
         async with plugin_and_host() as (plugin, node):
             state = {"connection": node.connection(), "stdout": "", "stderr": ""}
-            nowhere = {"connection": node.connection(port=free_port())}
+            nowhere = state | {"connection": node.connection(port=free_port())}
             await plugin.call("Delete", {"id": "a", "urn": urn(REMOTE), "properties": nowhere})
             state["delete"] = "echo gone"
             await plugin.call("Delete", {"id": "a", "urn": urn(REMOTE), "properties": state})
@@ -625,22 +624,6 @@ def test_a_local_command_has_its_dir_environment_interpreter_and_stdin(tmp_path:
     run(test())
 
 
-def test_a_cancelled_local_command_is_killed_with_its_children(tmp_path: Path) -> None:
-    async def test() -> None:
-        async with served(CommandProvider) as plugin:
-            pid = tmp_path / "pid"
-            script = f"sleep {NEVER} & echo $! >{pid}; echo begun; wait"
-            task = asyncio.create_task(failure(create(plugin, {"create": script}, LOCAL)))
-            while "begun" not in plugin.engine.status():
-                await asyncio.sleep(0.02)
-            await plugin.call("Cancel", {})
-            assert (await task)[1].startswith("signal: killed: running")
-            while not has_ended(int(pid.read_text())):
-                await asyncio.sleep(0.02)
-
-    run(test())
-
-
 def test_copying_text_or_a_file_creates_missing_directories(tmp_path: Path) -> None:
     async def test() -> None:
         async with plugin_and_host() as (plugin, node):
@@ -687,7 +670,7 @@ def test_check_empties_a_secret_that_is_unknown_and_diff_ignores_it() -> None:
             inputs = (await plugin.call("Check", {"urn": urn(REMOTE), "news": news}))["inputs"]
             assert (inputs["stdin"], inputs["create"]) == (secret(""), UNKNOWN)
             assert inputs["connection"]["value"]["host"] == ""
-            request = {"urn": urn(REMOTE), "olds": inputs | {"create": "true"}, "news": news}
+            request = {"urn": urn(REMOTE), "oldInputs": inputs | {"create": "true"}, "news": news}
             assert (await plugin.call("Diff", request))["diffs"] == ["create"]
 
     run(test())

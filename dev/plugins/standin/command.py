@@ -11,6 +11,7 @@ from pulumi.runtime.proto import provider_pb2
 from . import local
 from .output import Output
 from .provider import Checked, Operation, Provider, Read, unimplemented
+from .shapes import COPY, LOCAL, name_failures, require_decodable, shape_of, text_failures
 from .ssh import Connections, route
 from .wire import (
     UNKNOWN,
@@ -34,30 +35,6 @@ from .wire import (
 if TYPE_CHECKING:
     import asyncssh
 
-LOCAL, REMOTE, COPY = (
-    "command:local:Command",
-    "command:remote:Command",
-    "command:remote:CopyToRemote",
-)
-
-_RUN_INPUTS = frozenset(
-    [
-        "addPreviousOutputInEnv",
-        "create",
-        "delete",
-        "environment",
-        "logging",
-        "stdin",
-        "triggers",
-        "update",
-    ]
-)
-_INPUTS = {
-    LOCAL: _RUN_INPUTS | {"archivePaths", "assetPaths", "dir", "interpreter"},
-    REMOTE: _RUN_INPUTS | {"connection"},
-    COPY: frozenset({"connection", "remotePath", "source", "triggers"}),
-}
-_REQUIRED = {LOCAL: (), REMOTE: ("connection",), COPY: ("connection", "remotePath", "source")}
 _CONNECTION_SECRETS = frozenset({"password", "privateKey", "privateKeyPassword"})
 _CONNECTION_DEFAULTS = {"user": "root", "port": 22, "dialErrorLimit": 10, "perDialTimeout": 15}
 _CONNECTION_INPUTS = _CONNECTION_SECRETS | {
@@ -75,7 +52,7 @@ _EMPTY: Properties = {
     "connection": {"host": ""},
     "proxy": {"host": ""},
     "environment": {},
-    **{name: [] for name in ("archivePaths", "assetPaths", "interpreter", "triggers")},
+    **{name: [] for name in ("archivePaths", "assetPaths", "triggers")},
     **dict.fromkeys(("dialErrorLimit", "perDialTimeout", "port"), 0),
 }
 """The empty values of the inputs that are no strings."""
@@ -115,8 +92,12 @@ class CommandProvider(Provider):
 
     def check(self, call: Operation, inputs: Properties) -> Checked:
         """Validate `inputs`, complete the connection's defaults and mark its secrets."""
-        allowed = _allowed_inputs(call)
-        failures = _shape_failures(inputs, allowed, _REQUIRED[call.token], "")
+        shape = shape_of(call.token)
+        inputs = {name: value for name, value in inputs.items() if value is not None}
+        failures = name_failures(inputs, shape.inputs, shape.required) + text_failures(inputs)
+        if is_unknown(reveal(inputs.get("interpreter"))):
+            # The official plugin loses it, although it keeps a list with unknown elements.
+            del inputs["interpreter"]
         checked = _without_unknown_secrets(inputs)
         if "connection" in inputs:
             checked["connection"] = _checked_connection(checked["connection"], failures)
@@ -128,22 +109,25 @@ class CommandProvider(Provider):
         return Checked(checked, tuple(failures))
 
     def diff(self, call: Operation, request: provider_pb2.DiffRequest) -> provider_pb2.DiffResponse:
-        """Compare the state's inputs with the new ones; every change is an update.
+        """Compare the recorded inputs with the new ones; ignored ones are taken from the outputs.
 
-        That changed `triggers` replace a resource is requested by the program's SDK.
+        Only a change of `triggers` as a whole replaces the resource. That a changed element does so
+        too is requested by the program's SDK.
         """
-        allowed = _allowed_inputs(call)
-        state = read_properties(request.olds)
-        old = {name: value for name, value in state.items() if name in allowed}
-        new = _with_ignored(read_properties(request.news), old, request.ignoreChanges)
+        shape_of(call.token)
+        old, state = read_properties(request.old_inputs), read_properties(request.olds)
+        new = _with_ignored(read_properties(request.news), state, request.ignoreChanges)
         hidden = {name for name, value in new.items() if value == secret(UNKNOWN)}
         # The official plugin sees no change in a secret that is unknown.
         changes = difference(old, _with_ignored(new, old, hidden))
+        replaces = ["triggers"] if "triggers" in changes else []
+        changes |= {path: f"{changes[path]}_REPLACE" for path in replaces}
         kind = provider_pb2.PropertyDiff.Kind
         return provider_pb2.DiffResponse(
             changes=provider_pb2.DiffResponse.DIFF_SOME
             if changes
             else provider_pb2.DiffResponse.DIFF_NONE,
+            replaces=replaces,
             diffs=sorted({_top_level(path) for path in changes}),
             detailedDiff={
                 path: provider_pb2.PropertyDiff(kind=kind.Value(change))
@@ -154,7 +138,7 @@ class CommandProvider(Provider):
 
     async def create(self, call: Operation, inputs: Properties) -> tuple[str, Properties]:
         """Run `create`, or copy the file."""
-        _allowed_inputs(call)
+        shape_of(call.token)
         if call.token == COPY:
             identity = "" if call.preview else secrets.token_hex(4)
             return identity, await self._copy(call, inputs)
@@ -165,12 +149,12 @@ class CommandProvider(Provider):
 
     async def update(self, call: Operation, state: Properties, inputs: Properties) -> Properties:
         """Run `update`, or `create` if there is none; copy the file if it or its place changed."""
-        _allowed_inputs(call)
+        require_decodable(call.token, state)
         if call.token == COPY:
             same = not difference(_copied(state), _copied(inputs))
             return _with_whole_source(inputs) if same else await self._copy(call, inputs)
         if call.preview:
-            return {**inputs, "stdout": UNKNOWN, "stderr": UNKNOWN}
+            return {**inputs, **_previewed_streams(state, inputs)}
         command = inputs.get("update")
         if command is None:
             command = inputs.get("create")
@@ -178,15 +162,18 @@ class CommandProvider(Provider):
 
     def read(self, call: Operation, inputs: Properties, state: Properties) -> Read:
         """Return the state as it is: nothing on the host says what a command has done."""
-        _allowed_inputs(call)
+        for properties in (inputs, state):
+            require_decodable(call.token, properties, is_complete=False)
         if not state:
             raise not_supported(f"Importing a {call.token}")
         return Read(inputs, state)
 
     async def delete(self, call: Operation, state: Properties) -> None:
         """Run `delete` as the state has it; a copied file stays."""
-        _allowed_inputs(call)
-        if call.token != COPY and state.get("delete") is not None:
+        if call.token == COPY:
+            return
+        require_decodable(call.token, state)
+        if state.get("delete") is not None:
             await self._run(call, state, reveal(state), state["delete"])
 
     async def _run(
@@ -231,21 +218,12 @@ class CommandProvider(Provider):
         return _with_whole_source(inputs)
 
 
-def _allowed_inputs(call: Operation) -> frozenset[str]:
-    if call.token not in _INPUTS:
-        raise not_supported(f"The resource type {call.token}")
-    return _INPUTS[call.token]
-
-
-def _shape_failures(
-    inputs: Properties, allowed: frozenset[str], required: tuple[str, ...], where: str
-) -> list[str]:
-    """Return what is missing or unknown, by name only: the values may be secrets."""
-    failures = [
-        f"Missing required property '{where}{name}'" for name in required if name not in inputs
-    ]
-    failures += [f"Unknown property '{where}{name}'" for name in sorted(inputs.keys() - allowed)]
-    return failures
+def _previewed_streams(state: Properties, inputs: Properties) -> Properties:
+    """Return the streams in the preview of an update. Added or removed inputs leave them known."""
+    is_stale = any(
+        is_unknown(value) or state.get(name, value) != value for name, value in inputs.items()
+    )
+    return {name: UNKNOWN if is_stale else reveal(state[name]) for name in ("stdout", "stderr")}
 
 
 def _without_unknown_secrets(value: Value, name: str = "") -> Value:
@@ -267,7 +245,7 @@ def _checked_connection(
         return secret(_checked_connection(connection.get("value"), failures, where))
     if not isinstance(connection, dict):
         return connection if where != "connection." else secret(connection)
-    failures += _shape_failures(connection, _CONNECTION_INPUTS, ("host",), where)
+    failures += name_failures(connection, _CONNECTION_INPUTS, ("host",), where)
     checked = {**_CONNECTION_DEFAULTS, **connection}
     for name in _CONNECTION_SECRETS & checked.keys():
         checked[name] = secret(checked[name])

@@ -1,4 +1,8 @@
-"""Run a command on this machine, for `command:local:Command`."""
+"""Run a command on this machine, for `command:local:Command`.
+
+As in the official plugin, the process shares the plugin's process group and terminal. When the call
+is cancelled, it alone is killed: its children go on, and the call waits until they close its pipes.
+"""
 
 import asyncio
 import contextlib
@@ -7,9 +11,11 @@ import signal
 
 from .engine import Log
 from .output import Output, failed
-from .wire import Properties
+from .wire import Properties, ProviderError
 
 _CHUNK = 64 * 1024
+_HANGING_LINE = 64 * 1024
+"""The official plugin stops reading at a logged line of so many bytes, and never answers."""
 _SHELL = ["/bin/sh", "-c"]
 
 
@@ -20,27 +26,30 @@ async def run(command: str, inputs: Properties, previous: dict[str, str], log: L
         its output.
 
     Raises:
-        ProviderError: it did not start, or did not end with status 0.
+        ProviderError: it did not start, did not end with status 0, or wrote what the official
+            plugin cannot take.
     """
     output = Output(log, inputs.get("logging"))
     arguments = [*(inputs.get("interpreter") or _SHELL), command]
+    if log.ended.done():
+        raise failed(str(log.ended.result()), command, output)
     try:
         process = await asyncio.create_subprocess_exec(
             *arguments,
             stdin=asyncio.subprocess.PIPE if inputs.get("stdin") else asyncio.subprocess.DEVNULL,
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.PIPE,
-            cwd=inputs.get("dir"),
+            cwd=inputs.get("dir") or None,
             env={**os.environ, **(inputs.get("environment") or {}), **previous},
-            start_new_session=True,
         )
     except OSError as error:
         message = f"fork/exec {arguments[0]}: {os.strerror(error.errno or 0).lower()}"
         raise failed(message, command, output) from error
 
     def kill(_: object = None) -> None:
-        with contextlib.suppress(ProcessLookupError, PermissionError):
-            os.killpg(process.pid, signal.SIGKILL)
+        if process.returncode is None:
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.kill(process.pid, signal.SIGKILL)
 
     log.ended.add_done_callback(kill)
     try:
@@ -56,8 +65,12 @@ async def run(command: str, inputs: Properties, previous: dict[str, str], log: L
     finally:
         log.ended.remove_done_callback(kill)
         output.finish()
+    if output.longest_shown_line >= _HANGING_LINE:
+        raise ProviderError(f"the official plugin hangs at a logged line of {_HANGING_LINE} bytes")
     if status:
         raise failed(_ending(status), command, output)
+    if not output.is_text:
+        raise ProviderError("grpc: error while marshaling: string field contains invalid UTF-8")
     return output
 
 

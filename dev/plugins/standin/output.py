@@ -55,6 +55,17 @@ class Output:
         cut = f"\n... {left_out} bytes left out ...\n"
         return _text(self._combined[:half]) + cut + _text(self._combined[-half:])
 
+    @property
+    def is_text(self) -> bool:
+        """Whether both streams are valid UTF-8."""
+        return all(_text(data).encode() == data for data in self._streams.values())
+
+    @property
+    def longest_shown_line(self) -> int:
+        """The bytes of the longest line in the streams that are logged."""
+        shown = (data for is_stderr, data in self._streams.items() if self._shown[is_stderr])
+        return max((len(line) for data in shown for line in data.split(b"\n")), default=0)
+
     def add(self, data: bytes, *, is_stderr: bool) -> None:
         """Take `data` as it arrives."""
         self._streams[is_stderr] += data
