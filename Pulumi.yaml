@@ -49,6 +49,12 @@ config:
     description: >-
       Address of your copy of docs/alerts.md, to which all alerts link, with the version that you
       run. Default: docs/alerts.md.
+  sshTransport:
+    type: string
+    default: ""
+    description: >-
+      The SSH client. builtin is that of Pulumi's plugin. openssh is each person's own ssh, with its
+      proxies, certificates and agents, and keeps private keys out of the state. Default: builtin.
   sshUser:
     type: string
     default: ""

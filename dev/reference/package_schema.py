@@ -36,6 +36,7 @@ _ENUMS: Final = {
     "LogLevel": ("debug", "info", "warn", "error", "panic", "fatal"),
     "MetricsLevel": ("basic", "extensive"),
     "PermissionType": ("read", "write", "readwrite"),
+    "SshTransport": ("builtin", "openssh"),
     "UnmanagedAccess": ("report", "remove"),
 }
 """The name of each choice of words. Programs use these names, so they never change."""

@@ -17,6 +17,8 @@ UNREADABLE: Final = 3
 
 _S3 = "--s3-credentials --use-proxy"
 _SETTINGS = "--inventory --ssh-user --ssh-key"
+_LOGIN = "--ssh-user --ssh-key --ssh-transport"
+_ANY_MACHINE = f"--inventory {_LOGIN}"
 _ANSWERS: Final = "--backend --passphrase-file --host-key --files-only"
 _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 
@@ -27,12 +29,12 @@ COMMANDS: Final = {
         f"folder --node --ssh-user --ssh-key --mirror --stack --typed --source {_ANSWERS}",
         "write a new project and set it up; overwrites nothing"),
     "inspect": ("inspect.run",
-        f"hosts --ssh-user --ssh-port --ssh-key {_PASSWORD} --new-cluster",
+        f"hosts --ssh-user --ssh-port --ssh-key --ssh-transport {_PASSWORD} --new-cluster",
         "print an inventory that adopts or replaces a running cluster; changes nothing"),
     "arrived": ("arrived.run",
-        f"stack --cluster --members --scope --old --wait --ssh-user --ssh-key {_PASSWORD}",
+        f"stack --cluster --members --scope --old --wait {_LOGIN} {_PASSWORD}",
         "check that all of Patroni has moved here from an old etcd; changes nothing"),
-    "preflight": ("preflight.run", f"stack --node {_SETTINGS}",
+    "preflight": ("preflight.run", f"stack --node {_ANY_MACHINE}",
         "check whether the nodes can run members; changes nothing"),
     "checksums": ("checksums.run", "version --from --proxy --typed",
         "print the lines that select a release of etcd, from its SHA256SUMS"),
@@ -52,10 +54,10 @@ COMMANDS: Final = {
     "monitoring": ("monitoring.run", "stack directory --at --runbook-url",
         "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
     "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
-    "backup": ("backups.take", f"stack --cluster {_SETTINGS}", "take a backup now"),
-    "backups": ("backups.show", f"stack --cluster {_S3} {_SETTINGS}",
+    "backup": ("backups.take", f"stack --cluster {_ANY_MACHINE}", "take a backup now"),
+    "backups": ("backups.show", f"stack --cluster {_S3} {_ANY_MACHINE}",
         "list the backups in all targets; works without the cluster"),
-    "backup-verify": ("backups.verify", f"stack --cluster --identity {_S3} {_SETTINGS}",
+    "backup-verify": ("backups.verify", f"stack --cluster --identity {_S3} {_ANY_MACHINE}",
         "test the newest off-site backups in a scratch directory; the cluster is untouched"),
     "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
         "print the private key with which `age` decrypts the backups"),
@@ -145,6 +147,9 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--source": ("URL", "wheel, directory or git+URL of this package; by default this copy's", {}),
     "--ssh-key": ("FILE", "private key for the nodes, or `agent`", {}),
     "--ssh-port": ("PORT", "SSH port of the nodes", {"type": int}),
+    "--ssh-transport": ("CLIENT",
+        "for machines that are not read from the state: builtin, or openssh for your own `ssh`",
+        {"choices": ("builtin", "openssh")}),
     "--ssh-user": ("NAME", "login name on the nodes", {}),
     "--stack": ("NAME", "the stack, in Pulumi Cloud also ORG/STACK; default %(default)s",
         {"default": "prod"}),

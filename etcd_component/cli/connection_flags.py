@@ -6,15 +6,17 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.codes import code_of
 from etcd_component.cli.stack import AGENT, checked
 from etcd_component.inventory.schema import value_types
-from etcd_component.inventory.stack_config import KEYS, parse_settings
+from etcd_component.inventory.stack_config import KEYS, FlagPath, parse_settings
 from etcd_component.inventory.values import rbac
 from etcd_component.model import Node
 from etcd_component.model.errors import Diagnostics, ReportedError
 from etcd_component.model.text import decode
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import LoginError
+from etcd_component.ssh import LoginError, paths
+from etcd_component.ssh.errors import USE_OPENSSH
 
 
 def machines(
@@ -23,6 +25,7 @@ def machines(
     ssh_user: str | None,
     ssh_port: int | None,
     ssh_key: str | None,
+    ssh_transport: str | None = None,
 ) -> tuple[list[Node], dict[str, Any]]:
     """The nodes, and the flags as parameters of an inventory. Raises ReportedError.
 
@@ -38,7 +41,14 @@ def machines(
     ):
         if value is not None:
             settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
-    return _nodes(hosts, settings), login
+    if key:
+        settings["sshPrivateKeyFile"] = FlagPath(key)
+    nodes = _nodes(hosts, settings | {"sshTransport": ssh_transport})
+    if key and any(node.login.uses_openssh for node in nodes):
+        # A stack refuses an absolute path then.
+        written = paths.portable(Path(key), Path.cwd(), Path.home())
+        login["ansible_ssh_private_key_file"] = str(written)
+    return nodes, login
 
 
 def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
@@ -52,7 +62,8 @@ def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
             return Node(host.lower(), logins.login(host))
         except LoginError as error:
             return "".join(
-                f"\n  - {host}: {problem}. Fix: {fix}" for problem, fix in error.findings
+                f"\n  - {host}: {problem}. Fix: {_with_flag(fix)}"
+                for problem, fix in error.findings
             )
 
     found = for_each(node, hosts)
@@ -60,6 +71,10 @@ def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
         advice = "A file in $ETCD_SITE may hold settings such as those of a stack"
         raise ReportedError(f"no machine was inspected:{errors}\n{advice}")
     return [each for each in found if isinstance(each, Node)]
+
+
+def _with_flag(fix: str) -> str:
+    return "add --ssh-transport openssh" if code_of(fix) == USE_OPENSSH.code else fix
 
 
 def root_password(file: Path | None, *, ask: bool) -> str | None:

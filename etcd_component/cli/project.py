@@ -11,14 +11,13 @@ import yaml
 
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import StackName
+from etcd_component.ssh import paths
 from etcd_component.state import backend
 
 
 def file() -> Path | None:
     """The project file that Pulumi finds from here; None outside a project."""
-    folders = Path.cwd(), *Path.cwd().parents
-    files = (folder / f"Pulumi.{end}" for folder in folders for end in ("yaml", "yml", "json"))
-    return next(filter(Path.is_file, files), None)
+    return paths.project_file()
 
 
 def settings() -> dict[str, Any]:

@@ -14,6 +14,7 @@ from etcd_component.inventory.stack_config import (
     KEYS,
     NAMESPACE,
     SITE_FILE,
+    FlagPath,
     GetSetting,
     parse_settings,
     parse_value,
@@ -47,6 +48,7 @@ class Stack:
         inventory: str | None = None,
         ssh_user: str | None = None,
         ssh_key: str | None = None,
+        ssh_transport: str | None = None,
     ) -> None:
         ssh_user = ssh_user and checked("--ssh-user", KEYS["sshUser"], ssh_user)
         self.name, self.ssh_user, self.ssh_key = name, ssh_user, ssh_key
@@ -54,8 +56,10 @@ class Stack:
         if nodes or inventory:
             self._flags |= {"inventory": nodes and inventory_of(nodes), "inventoryFile": inventory}
         if ssh_key:
-            file = None if ssh_key == AGENT else ssh_key
+            file = None if ssh_key == AGENT else FlagPath(ssh_key)
             self._flags |= {"sshPrivateKeyFile": file, "sshPrivateKey": None}
+        if ssh_transport:
+            self._flags["sshTransport"] = ssh_transport
 
     @cached_property
     def exported(self) -> Mapping[str, Any]:

@@ -24,9 +24,11 @@ from etcd_component.inventory.values import Located, Reader, age_keys, network
 from etcd_component.inventory.values.network import MAX_PORT
 from etcd_component.model import AgeKey, Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, shown_key
+from etcd_component.model.login import Transport
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import ascii_lines
+from etcd_component.ssh import openssh_logins, paths
 from etcd_component.ssh.keys import SET_KEY_FROM_FILE
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
@@ -86,7 +88,12 @@ class BuildContext:
         if self.offline:
             return replace(settings.as_given(options), known_machines=known)
         has_moved = instance and self.previous.cluster(instance.cluster).has_moved(instance)
-        if settings.trust_on_first_use or settings.boot_seconds or has_moved:
+        if (
+            settings.uses_openssh
+            or settings.trust_on_first_use
+            or settings.boot_seconds
+            or has_moved
+        ):
             options["history"] = self.previous.history(address, instance)
         return replace(settings.login(**options), known_machines=known)
 
@@ -94,12 +101,31 @@ class BuildContext:
         """Remove the login's parameters from a machine's fields, as options for `login`."""
         options = {row.field: fields.pop(row.field) for row in LOGIN if row.field in fields}
         if "private_key_file" in options:
-            options["private_key_file"] = self.resolve(options["private_key_file"])
+            options["private_key_file"] = self.key_file(options["private_key_file"])
         return {"host": address, **options}
 
     def resolve(self, path: str) -> Path:
         """A path of the inventory, with `~` expanded and relative to `base`."""
         return _resolve(path, self.base, self.login_settings.home)
+
+    def key_file(self, path: str) -> Path:
+        """Return the path of a private key in the inventory, as its transport needs it."""
+        if self.login_settings.uses_openssh:
+            return _as_stored(path, self.base, self.login_settings.home)
+        return self.resolve(path)
+
+
+class FlagPath(str):
+    """The path of a flag for one command. No state gets it, so it may be anywhere."""
+
+    __slots__ = ()
+
+
+def _as_stored(path: str, base: Path, home: Path) -> Path:
+    """Return a key's path for OpenSSH's transport: a relative one must start from the project."""
+    if path.startswith(("/", "~/")):
+        return Path(path)
+    return paths.portable((base / path).absolute(), paths.program_directory(), home)
 
 
 def _resolve(path: str, base: Path, home: Path) -> Path:
@@ -229,6 +255,15 @@ SETTINGS: Final = (
         example="https://git.example.com/infra/etcd/blob/main/docs/alerts.md",
     ),
     Declaration(
+        "sshTransport",
+        types.choice(*(each.value for each in Transport)),
+        "The SSH client. `builtin` is that of Pulumi's plugin. `openssh` is each person's own"
+        " `ssh`, with its proxies, certificates and agents, and keeps private keys out of the"
+        " state.",
+        default=Transport.BUILTIN.value,
+        example=Transport.OPENSSH.value,
+    ),
+    Declaration(
         "sshUser",
         types.USER_NAME,
         "Login name on the nodes. `ansible_user` overrides it. Each person may have"
@@ -356,6 +391,7 @@ def parse_value(key: str, text: str | None) -> Any | None:
 
 _EXCLUSIVE: Final = (("inventory", "inventoryFile"), ("sshPrivateKey", "sshPrivateKeyFile"))
 """Pairs of keys of which only one may be set."""
+_KEY_SECRETS: Final = ("sshPrivateKey", "sshPrivateKeyPassphrase")
 
 SECRET_SETTINGS: Final = frozenset(each.name for each in SETTINGS if each.type.is_secret)
 
@@ -407,10 +443,19 @@ def parse_settings(
                 values.plain(setting.value)
             value = KEYS[key](setting.value)
             settings[key] = _resolve(value, base, home) if key.endswith("File") else value
-    login_settings = _login_settings(
-        settings, {} if context.get("offline") else environ, home, diagnostics
-    )
     valid = {key: setting for key, (setting, _) in located.items() if key in settings}
+    uses_openssh = settings.get("sshTransport") == Transport.OPENSSH
+    # `etcd-cluster` may be started below the project's directory.
+    directory = paths.program_directory() if uses_openssh else Path.cwd()
+    if uses_openssh:
+        bases = {key: site[key][1] if located[key] is site.get(key) else directory for key in valid}
+        # A dead agent stops only the built-in client.
+        for_logins = settings | _key_files(valid, bases, home, diagnostics)
+        login_settings = _login_settings(for_logins, {}, home, diagnostics)
+    else:
+        login_settings = _login_settings(
+            settings, {} if context.get("offline") else environ, home, diagnostics
+        )
     checksums = releases.published()
     if "checksumsFile" in settings:
         with diagnostics.at(valid["checksumsFile"].location):
@@ -419,7 +464,7 @@ def parse_settings(
     if "archiveUrl" in valid:
         defaults["etcd_archive_url"] = valid["archiveUrl"]
     file = settings.get("inventoryFile")
-    base = file.parent if file else Path.cwd()
+    base = file.parent if file else directory
     return StackSettings(
         context=BuildContext(
             replace(login_settings, init_command=init_project.command(Path.cwd(), stack)),
@@ -564,6 +609,26 @@ def _with_sums(
     return checksums
 
 
+def _key_files(
+    valid: Mapping[str, Located], bases: Mapping[str, Path], home: Path, diagnostics: Diagnostics
+) -> dict[str, Path]:
+    """Return the key files for OpenSSH's transport, and report the keys that cannot apply."""
+    files = {}
+    for key, setting in valid.items():
+        refusals = [openssh_logins.secret_refusal("it")] if key in _KEY_SECRETS else []
+        if key.endswith("PrivateKeyFile"):
+            written, is_flag = KEYS[key](setting.value), isinstance(setting.value, FlagPath)
+            files[key] = (
+                _resolve(written, Path.cwd(), home)
+                if is_flag
+                else _as_stored(written, bases[key], home)
+            )
+            refusals += openssh_logins.key_file_refusals("it", files[key], is_stored=not is_flag)
+        for refusal in refusals:
+            diagnostics.error(setting.location, *refusal)
+    return files
+
+
 def _login_settings(
     settings: Mapping[str, Any], environ: Mapping[str, str], home: Path, diagnostics: Diagnostics
 ) -> ssh.LoginSettings:
@@ -606,6 +671,7 @@ def _login_settings(
         bastion=bastion,
         trust_on_first_use=trust_on_first_use,
         boot_seconds=settings["sshBootTimeout"],
+        transport=Transport(settings.get("sshTransport", Transport.BUILTIN)),
     )
 
 

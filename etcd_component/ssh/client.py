@@ -21,7 +21,7 @@ from typing import Any, BinaryIO
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
-from etcd_component.ssh import launcher, sharing
+from etcd_component.ssh import launcher, paths, sharing
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
@@ -79,6 +79,7 @@ class SshClient:
         return subprocess.Popen(
             [*argv, line],
             env=_without_prompts(),
+            cwd=paths.program_directory(),  # The stack's key file may be relative.
             # With a bastion, `ssh` starts a second process, which must be killed too.
             start_new_session=True,
             **streams,

@@ -38,11 +38,14 @@ _RELEVANT = frozenset(
         "identitiesonly",
         "identityagent",
         "identityfile",
+        "knownhostscommand",
+        "pkcs11provider",
         "port",
         "proxycommand",
         "proxyjump",
         "user",
         "userknownhostsfile",
+        "verifyhostkeydns",
     }
 )
 """Keywords that affect the values used here."""
@@ -50,6 +53,7 @@ _RELEVANT = frozenset(
 _MAX_INCLUDE_DEPTH = 16
 """The limit of `ssh`."""
 
+_OTHER_TRUST = ("KnownHostsCommand", "VerifyHostKeyDNS")
 _NO_FILE = (_UNSET, "none")
 _DEFAULTS = f"  User {_UNSET}\n  IdentityFile {_UNSET}\n  UserKnownHostsFile {_UNSET}\n"
 _IF_READ_AGAIN = "Match canonical all\n"
@@ -90,6 +94,9 @@ class HostConfig:
     jumps: tuple[Bastion, ...] = ()
     """Bastions, beginning with the first connection."""
     proxy_command: str | None = None
+    other_trust: str = ""
+    """The keyword by which `ssh` finds host keys outside known_hosts, if one is set."""
+    pkcs11_provider: str | None = None
 
 
 def read_host_config(host: str, *, port: int | None, user: str | None, home: Path) -> HostConfig:
@@ -134,6 +141,10 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
             if jump
         ),
         proxy_command=first("proxycommand"),
+        other_trust=next(
+            (key for key in _OTHER_TRUST if first(key.lower()) not in {None, "false", "ask"}), ""
+        ),
+        pkcs11_provider=first("pkcs11provider"),
     )
 
 

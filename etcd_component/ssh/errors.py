@@ -3,7 +3,17 @@
 import contextlib
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded, code_of
+from etcd_component.advice.text import parameter
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.login import Transport
+
+USE_OPENSSH = Coded(
+    "use-openssh",
+    "set {setting}, so that your own `ssh` connects",
+    setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
+)
+"""The fix for all that the SSH client of Pulumi's plugin lacks."""
 
 
 class LoginError(Exception):
@@ -13,6 +23,12 @@ class LoginError(Exception):
         """Keep the findings."""
         self.findings = ((problem, fix), *more)
         super().__init__(*self.findings)
+
+    @property
+    def cured_by_openssh(self) -> str:
+        """The first problem whose fix is OpenSSH's transport; empty if there is none."""
+        cured = (problem for problem, fix in self.findings if code_of(fix) == USE_OPENSSH.code)
+        return next(cured, "")
 
 
 class InspectionError(ReportedError):

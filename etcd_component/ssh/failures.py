@@ -7,11 +7,14 @@ from enum import Enum, auto
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model.login import Login
+from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
 
 RELOGIN = Command("etcd-cluster relogin")
 
 _DENIED = re.compile(r"^.*(Permission denied \(|Too many authentication failures).*", re.MULTILINE)
+_ONLY_PASSWORDS = re.compile(r"Permission denied \((,?(password|keyboard-interactive))+\)")
+_ONLY_RSA = re.compile(r"no matching host key type found\. Their offer: (\S*rsa-sha2\S*)")
 _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
@@ -101,7 +104,11 @@ def of_login(login: Login, log: str) -> Failure | None:
         bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
         said = denied[0].strip().rstrip(".")
         problem = f"the bastion refuses the login: {said}" if bastion else said
-        return failure(problem, _other_key(bastion or login), Kind.DENIED, at_bastion=bool(bastion))
+        remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
+        return failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
+    if not login.uses_openssh and (offer := _ONLY_RSA.search(log)):
+        problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
+        return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
     # Only the connection to the bastion is made from here.
     if login.bastion and (failed := _NO_CONNECTION.search(log)):
         words = (
@@ -117,6 +124,16 @@ def of_login(login: Login, log: str) -> Failure | None:
             by_hand(Action.LOOK, words),
         )
     return None
+
+
+def _no_password(hop: Login) -> Remedy:
+    port = ["-p", str(hop.port)] if hop.port else []
+    copy = shlex.join(["ssh-copy-id", *port, f"{hop.user}@{hop.host}" if hop.user else hop.host])
+    words = (
+        f"passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {hop.host},"
+        f" and run `{copy}`"
+    )
+    return by_hand(Action.OTHER, words)
 
 
 def _other_key(hop: Login) -> Remedy:
@@ -174,9 +191,8 @@ def forget(hop: Login) -> str:
 
 
 def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
-    if key_type == "rsa":
-        words = f"give sshd on {hop.host} an Ed25519 host key, because RSA is not supported"
-        return by_hand(Action.OTHER, words)
+    if key_type == "rsa" and not hop.uses_openssh:
+        return by_hand(Action.OTHER, "the built-in SSH client lacks RSA host keys; " + USE_OPENSSH)
     compare = Text(
         "run `ssh-keygen -lf /etc/ssh/ssh_host_{key_type}_key.pub` on the console of {address}, and"
         " stop unless it shows the new fingerprint, because another machine may be answering{own}",

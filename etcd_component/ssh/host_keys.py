@@ -5,16 +5,16 @@ They are looked up with `ssh-keygen`, which understands hashed names, patterns a
 
 import shlex
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
-from etcd_component.model.login import Login
+from etcd_component.model.login import AUTHORITY, Login
 from etcd_component.model.text import ascii_lines
 from etcd_component.ssh import dial, paths, tools
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
-from etcd_component.ssh.errors import LoginError
+from etcd_component.ssh.errors import USE_OPENSSH, LoginError
 
 HOST_KEY_TYPES = (
     "ssh-ed25519",
@@ -22,11 +22,12 @@ HOST_KEY_TYPES = (
     "ecdsa-sha2-nistp384",
     "ecdsa-sha2-nistp521",
 )
-"""Supported types of host keys, in order of preference.
+"""The types of host keys that both transports support, in order of preference.
 
-RSA is not supported: the command provider uses the key's type as the signature algorithm, which for
-RSA means SHA-1, and sshd refuses that.
+The built-in one lacks RSA: the command provider uses the key's type as the signature algorithm,
+which for RSA means SHA-1, and sshd refuses that.
 """
+RSA = "ssh-rsa"
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,17 +50,44 @@ def select(
 ) -> str:
     """Return the known host key of the preferred type, as `ssh-ed25519 AAAA…`.
 
-    Raises LoginError if no supported key is known, with the advice to add one to `file`: with
-    `init_command` if there is one, and otherwise by hand.
+    Raises LoginError if the built-in transport supports none of them.
     """
-    usable = usable_keys(known)
-    if not usable:
-        problem = _why_unusable(known, host_config, known[0].file if known else file)
-        fix = _init_fix(init_command) if init_command else _scan_fix(host_config, file, bastion)
+    if usable := usable_keys(known):
+        return min(usable.values(), key=lambda key: HOST_KEY_TYPES.index(key.key_type)).text
+    revoked = {key.text for key in known if key.marker == "@revoked"}
+    for key in (each for each in known if each.text not in revoked):
+        if key.marker == AUTHORITY.strip() or key.key_type == RSA:
+            what = "a certificate authority" if key.marker else "an RSA host key"
+            problem = f"{key.file} has only {what} for {_place(host_config)}"
+            raise LoginError(f"{problem}, which the built-in SSH client cannot use", USE_OPENSSH)
+    if host_config.other_trust and not known:
         raise LoginError(
-            problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
+            f"the host key of {_place(host_config)} is not in {file}, and the built-in SSH client"
+            f" does not use {host_config.other_trust}",
+            USE_OPENSSH,
         )
-    return min(usable.values(), key=lambda key: HOST_KEY_TYPES.index(key.key_type)).text
+    raise unknown(host_config, known, file, _scan_fix(host_config, file, bastion), init_command)
+
+
+def unknown(
+    host_config: HostConfig, known: Sequence[KnownKey], file: Path, by_hand: str, init_command: str
+) -> LoginError:
+    """Return the error for a host that has no usable line among `known`.
+
+    It advises adding one to `file`: with `init_command` if there is one, and otherwise `by_hand`.
+    """
+    problem = _why_unusable(known, host_config, known[0].file if known else file)
+    fix = _init_fix(init_command) if init_command else by_hand
+    return LoginError(
+        problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
+    )
+
+
+def refusals(given: str) -> Iterator[tuple[str, str]]:
+    """Yield the problem and fix if the built-in transport cannot use a program's `host_key`."""
+    if given.startswith((AUTHORITY, RSA)):
+        what = "a certificate authority" if given.startswith(AUTHORITY) else "an RSA key"
+        yield f"the given host key is {what}, which the built-in SSH client cannot use", USE_OPENSSH
 
 
 def narrowed(login: Login, known: Sequence[KnownKey]) -> str:
@@ -161,12 +189,14 @@ def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -
     )
 
 
+def _place(host_config: HostConfig) -> str:
+    return f"{host_config.host_key_alias or host_config.host} port {host_config.port}"
+
+
 def _why_unusable(known: Sequence[KnownKey], host_config: HostConfig, file: Path) -> str:
-    host = f"{host_config.host_key_alias or host_config.host} port {host_config.port}"
+    host = _place(host_config)
     if any(key.marker == "@revoked" for key in known):
         return f"{file} has only revoked host keys of {host}"
-    if any(key.marker == "@cert-authority" for key in known):
-        return f"{file} has only a certificate authority for {host}, which is not supported"
     if known:
         key_types = ", ".join(sorted({key.key_type for key in known}))
         return f"{file} has only host keys of type {key_types} for {host}, which is not supported"

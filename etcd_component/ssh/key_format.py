@@ -5,12 +5,27 @@ import binascii
 import hashlib
 import re
 
+from etcd_component.model.login import AUTHORITY
+
 _MAGIC = b"openssh-key-v1\0"
 
 
 def fingerprint(public_key: str) -> str:
-    """The fingerprint of `ssh-ed25519 AAAA…`, as `ssh-keygen -l` prints it."""
-    return _digest(base64.b64decode(public_key.split()[1]))
+    """The fingerprint of `ssh-ed25519 AAAA…` or a pinned CA, as `ssh-keygen -l` prints it."""
+    return _digest(base64.b64decode(public_key.removeprefix(AUTHORITY).split()[1]))
+
+
+def is_public_key(text: str) -> bool:
+    """Return whether a text is a type and a key in base64, so that it has a fingerprint."""
+    return bool(
+        re.fullmatch(r"\S+ (?=.)([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}[A-Za-z0-9+/=]=)?", text)
+    )
+
+
+def is_on_hardware(text: str) -> bool:
+    """Return whether a private key is only the handle of a FIDO security key."""
+    header = _header(text)
+    return header is not None and _field(header[1])[0].startswith(b"sk-")
 
 
 def fingerprint_of_private(text: str) -> str | None:

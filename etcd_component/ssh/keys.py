@@ -11,10 +11,11 @@ from etcd_component.advice.text import Text, either
 from etcd_component.model.text import decode, pasted_file, trimmed
 from etcd_component.ssh import client, key_format, paths, tools
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
-from etcd_component.ssh.errors import LoginError, collect_findings
+from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 
 DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
 """The files below `~/.ssh` that `ssh` tries by default."""
+_HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 
 _MAX_AUTH_TRIES = 6
 """sshd's default. The command provider offers all keys of an agent, in the agent's order."""
@@ -53,6 +54,8 @@ def named_keys(
     text = key.text or ""
     is_encrypted = key_format.is_encrypted(text)
     if not (is_encrypted or key.certificate):
+        if key_format.is_on_hardware(text):
+            raise _hardware_error(key.name)
         return [key]
     in_agent = _in_agent(text, file, agent_socket)
     # The stack has one passphrase, which may be that of another key.
@@ -76,6 +79,8 @@ def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | N
         return None
     if wanted in held[:_MAX_AUTH_TRIES]:
         return Key()
+    if wanted:  # `ssh` offers the named key first, wherever the agent has it.
+        return Key(if_refused=USE_OPENSSH)
     fix = _unlock(file, agent_socket)
     if len(held) >= _MAX_AUTH_TRIES:
         fix = "sshd tries only the agent's first keys, so empty it with `ssh-add -D`; then " + fix
@@ -124,6 +129,9 @@ def default_keys(
         )
     if findings:
         raise LoginError(*findings[0], *findings[1:])
+    on_hardware = () if configured else (home / ".ssh" / name for name in _HARDWARE_IDENTITIES)
+    if hardware := host_config.pkcs11_provider or next(filter(paths.exists, on_hardware), None):
+        raise _hardware_error(str(hardware))
     names = ", ".join(file.name for file in files)
     raise LoginError(
         f"no private key found: no agent has one, and {files[0].parent} has none of {names}",
@@ -143,9 +151,14 @@ def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
         return None
     raise LoginError(
         f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
-        f" but the command provider uses only that of {AGENT_VARIABLE}",
-        f"`export {AGENT_VARIABLE}={shlex.quote(str(configured))}`",
+        f" but the built-in SSH client uses only that of {AGENT_VARIABLE}",
+        USE_OPENSSH,
     )
+
+
+def _hardware_error(name: str) -> LoginError:
+    problem = f"{name} is for a hardware key, which the built-in SSH client cannot use"
+    return LoginError(problem, USE_OPENSSH)
 
 
 def read_key(file: Path, passphrase: str | None, certificates: Iterable[Path] = ()) -> Key:

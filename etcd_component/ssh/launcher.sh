@@ -24,6 +24,10 @@ export SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force
 trap '' TTIN TTOU
 unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
 
+# A person who lacks the stack's key file uses their own keys. ssh would warn, and it ignores HOME.
+found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
+key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
+
 # ssh passes this file on to the hops of a ProxyJump, but none of its options. The first value of a keyword counts.
 printf 'Include "%s"\n' "$work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$work/last" "$work/share" >"$work/config"
 # shellcheck disable=SC2086 # lists of words

@@ -8,42 +8,18 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from etcd_component.advice.text import Text
-from etcd_component.model.login import Login
-from etcd_component.ssh import config, host_keys, keys
+from etcd_component.model.login import Login, Transport
+from etcd_component.ssh import config, host_keys, keys, openssh_logins
 from etcd_component.ssh.candidates import Candidates
 from etcd_component.ssh.config import DEFAULT_USER, Bastion, HostConfig
-from etcd_component.ssh.errors import LoginError, collect_findings
+from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
+from etcd_component.ssh.history import History
 from etcd_component.ssh.keys import Key
+from etcd_component.ssh.pins import Trust
 
 _T = TypeVar("_T")
 _Expected = tuple[str | None, Sequence[host_keys.KnownKey]]
 """A host key, and the lines of known_hosts from which it was chosen."""
-
-
-@dataclass(frozen=True, slots=True)
-class History:
-    """What the state knows of a machine."""
-
-    is_complete: bool = False
-    """False if it may have a pinned host key that cannot be read: then no use is the first."""
-    is_new: bool = False
-    """Whether the update installs it from scratch, so that it may still boot."""
-    host_key: str | None = None
-    bastions: tuple[Login, ...] = ()
-    """All recorded bastions, its own first."""
-    has_moved: bool = False
-    """Whether it had another address before, for which its host key was accepted."""
-
-    def of_bastion(self, bastion: HostConfig) -> "History":
-        """The same for its bastion."""
-        pinned = (
-            each.host_key
-            for each in self.bastions
-            if each.first_hop == (bastion.host, bastion.port)
-        )
-        return replace(
-            self, host_key=next(filter(None, pinned), None), bastions=(), has_moved=False
-        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +29,10 @@ class Hop:
     config: HostConfig
     known_hosts: Sequence[Path]
     """A new key is to be added to the first."""
-    bastion: Login | None = None
+    login: Login
+    """The way to it, with its bastion."""
+    trust: Trust | None = None
+    """With OpenSSH's transport, all that may vouch for its host key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +67,13 @@ class LoginSettings:
     bastion_private_key: str | None = field(default=None, repr=False)
     init_command: str = ""
     """The command that asks for unknown host keys, if the project has one."""
+    transport: Transport = Transport.BUILTIN
+    """With OPENSSH, key files are as a `Login` has them, and there is no key as text."""
+
+    @property
+    def uses_openssh(self) -> bool:
+        """Whether the system's `ssh` connects by each person's own configuration."""
+        return self.transport is Transport.OPENSSH
 
     def login(  # noqa: PLR0913 - one for each parameter of a login
         self,
@@ -104,11 +90,19 @@ class LoginSettings:
     ) -> Login:
         """The login on a machine. Arguments override the stack's settings.
 
-        Without `may_dial`, it keeps all candidates among keys and host keys, and tries none.
+        Without `may_dial`, it keeps all candidates among keys and host keys, and tries none. That
+        is not for OpenSSH's transport, which has to choose one pin for everyone.
         Raises LoginError with all findings about keys and host keys, the bastion's included.
         """
-        host_config = self._host_config(host, port or self.port, user or self.user)
         history = history or History()
+        if self.uses_openssh:
+            self._require_no_own_key(private_key, private_key_file)
+            own = {"port": port, "user": user, "sudo": sudo, "private_key_file": private_key_file}
+            given = {name: value for name, value in own.items() if value is not None}
+            return self._pinned(
+                self.as_given(given | {"host": host, "host_key": host_key}), history
+            )
+        host_config = self._host_config(host, port or self.port, user or self.user)
         choose = Candidates.narrowed if may_dial else Candidates.untried
         private_keys, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
@@ -121,7 +115,7 @@ class LoginSettings:
             with collect_findings(findings):
                 expected = self._host_key(host_key, host_config, bastion_config, history)
             if bastion_config:
-                hop = bastion_config, history.of_bastion(bastion_config)
+                hop = bastion_config, history.of_bastion((bastion_config.host, bastion_config.port))
                 bastion = self._once((hop, choose), lambda: choose(self._bastion_candidates(*hop)))
         if findings:
             first, *more = dict.fromkeys(findings)
@@ -144,6 +138,18 @@ class LoginSettings:
                 asdict(self.bastion)
                 | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
             )
+        if self.uses_openssh:
+            file = options.get("private_key_file")
+            login = openssh_logins.declared(
+                options["host"],
+                options.get("port") or self.port,
+                options.get("user") or self.user,
+                # `login` refuses an absolute one, and a refused login may still be recorded.
+                file if file and not file.is_absolute() else self.private_key_file,
+                options.get("host_key"),
+            )
+            use_sudo = login.sudo and options.get("sudo", self.sudo) is not False
+            return replace(login, sudo=use_sudo, bastion=bastion)
         return Login(
             host=options["host"].lower(),
             port=options.get("port") or self.port or config.DEFAULT_PORT,
@@ -161,12 +167,60 @@ class LoginSettings:
 
         The bastion's host key must be known by the time the machine is asked for.
         """
+        if self.uses_openssh:
+            yield from self._openssh_hops(self.as_given({"host": host, "port": port, "user": user}))
+            return
         host_config = self._host_config(host, port or self.port, user or self.user)
         login = None
         if bastion := self._bastion_config(host_config):
-            yield Hop(bastion, self._known_hosts(bastion))
+            yield self._builtin_hop(bastion, None)
             login = self._bastion_candidates(bastion, History()).narrowed()
-        yield Hop(host_config, self._known_hosts(host_config), login)
+        yield self._builtin_hop(host_config, login)
+
+    def _builtin_hop(self, host: HostConfig, bastion: Login | None) -> Hop:
+        login = Login(host.host, host.port, host.user or DEFAULT_USER, bastion=bastion)
+        return Hop(host, self._known_hosts(host), login)
+
+    def _openssh_hops(self, login: Login, passed: tuple[str, ...] = ()) -> Iterator[Hop]:
+        """Yield the stack's bastion or the first of the person's jumps, and then the machine."""
+        trust = self._trust(login)
+        if login.bastion:
+            yield from self._openssh_hops(login.bastion)
+            login = replace(login, bastion=self._pinned(login.bastion, History()))
+        elif (jumps := trust.config.jumps) and login.host not in passed:
+            jump = openssh_logins.declared(jumps[0].host, jumps[0].port, jumps[0].user, None, None)
+            # The stack's known_hosts does not apply to a jump of the person's own.
+            own = replace(self, known_hosts=None)
+            yield from own._openssh_hops(jump, (*passed, login.host))  # noqa: SLF001
+        yield Hop(trust.config, trust.files, login, trust)
+
+    def _require_no_own_key(self, text: str | None, file: Path | None) -> None:
+        """Refuse the keys of a machine or bastion that OpenSSH's transport would have to store."""
+        findings = [openssh_logins.secret_refusal("`ssh_private_key`")] if text else []
+        if self.bastion_private_key:
+            findings.append(openssh_logins.secret_refusal("`ssh.bastion_private_key`"))
+        if file:
+            name = Text("{ansible_ssh_private_key_file}")
+            findings += openssh_logins.key_file_refusals(name, file, is_stored=True)
+        if findings:
+            raise LoginError(*findings[0], *findings[1:])
+
+    def _pinned(self, login: Login, history: History) -> Login:
+        """Return a login of OpenSSH's transport with its pin and its bastion's."""
+        login = replace(login, first_use=self.trust_on_first_use, boot_seconds=self.boot_seconds)
+        if bastion := login.bastion:
+            # The built-in transport has recorded its HostName.
+            own = self._trust(bastion).config
+            of_bastion = history.of_bastion((bastion.host, bastion.port), (own.host, own.port))
+            pinned = self._once((bastion, of_bastion), partial(self._pinned, bastion, of_bastion))
+            login = replace(login, bastion=pinned)
+        if login.host_key or self.check_host_keys:
+            return self._trust(login).pinned(login, history)
+        return login
+
+    def _trust(self, login: Login) -> Trust:
+        own = self._host_config(login.host, login.port or None, login.user or None)
+        return Trust(own, self._known_hosts(own), not self.known_hosts, self.init_command)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
         read = partial(config.read_host_config, host, port=port, user=user, home=self.home)
@@ -227,6 +281,8 @@ class LoginSettings:
         bastion: HostConfig | None,
         history: History,
     ) -> _Expected:
+        for refusal in host_keys.refusals(given or ""):
+            raise LoginError(*refusal)
         if given or not self.check_host_keys:
             return given or None, ()
         files = self._known_hosts(host_config)
@@ -278,14 +334,10 @@ class LoginSettings:
 
 
 def _proxy_command_error(host_config: HostConfig) -> LoginError:
-    name = host_config.name
     return LoginError(
-        f"the SSH configuration of {name} has a ProxyCommand, which is not supported",
-        Text(
-            "if it is an `ssh -W`, use ProxyJump instead; else set {etcd:sshBastion}, or run"
-            " Pulumi on a machine that reaches {name} without it",
-            name=name,
-        ),
+        f"the SSH configuration of {host_config.name} has a ProxyCommand, which the built-in SSH"
+        " client cannot use",
+        USE_OPENSSH,
     )
 
 
@@ -293,17 +345,8 @@ def _several_bastions_error(
     host_config: HostConfig, bastion: HostConfig, outer_bastions: Sequence[str]
 ) -> LoginError:
     names = " and ".join([*outer_bastions, bastion.name])
-    user = bastion.user or DEFAULT_USER
     return LoginError(
-        f"{host_config.name} is behind several bastions ({names}), but only one is supported",
-        Text(
-            "open a tunnel, such as with `ssh -fNL 127.0.0.1:2222:{host}:{port} {outer_bastions}`,"
-            " and set {etcd:sshBastion} to {user}@127.0.0.1:2222; or run Pulumi behind"
-            " {outermost}",
-            host=bastion.host,
-            port=bastion.port,
-            outer_bastions=",".join(outer_bastions),
-            user=user,
-            outermost=outer_bastions[0],
-        ),
+        f"{host_config.name} is behind several bastions ({names}), but the built-in SSH client"
+        " supports only one",
+        USE_OPENSSH,
     )

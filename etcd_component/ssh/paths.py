@@ -1,7 +1,11 @@
-"""Checks of configured paths that never raise an error."""
+"""Configured paths: checks that never raise an error, and what relative ones start from."""
 
+import contextlib
 import os
+import re
 from pathlib import Path
+
+import yaml
 
 
 def exists(path: Path) -> bool:
@@ -12,3 +16,31 @@ def exists(path: Path) -> bool:
 def is_file(path: Path) -> bool:
     """Whether the path is a file; False also without permission to look, or if it is too long."""
     return os.path.isfile(path)  # noqa: PTH113 - Path.is_file raises OSError for these two
+
+
+def project_file() -> Path | None:
+    """Return the project file that Pulumi finds from here; None outside a project."""
+    folders = Path.cwd(), *Path.cwd().parents
+    files = (folder / f"Pulumi.{end}" for folder in folders for end in ("yaml", "yml", "json"))
+    return next(filter(is_file, files), None)
+
+
+def program_directory() -> Path:
+    """Return where Pulumi runs the program and its plugins; outside a project, the current one."""
+    if not (file := project_file()):
+        return Path.cwd()
+    # Pulumi reports a project file that is not valid.
+    with contextlib.suppress(OSError, yaml.YAMLError, TypeError, KeyError):
+        if re.search(rb'''(?m)^main\s*:|"main"''', content := file.read_bytes()):
+            main = file.parent / yaml.safe_load(content)["main"]
+            return Path(main if main.is_dir() else main.parent)
+    return file.parent
+
+
+def portable(file: Path, project: Path, home: Path) -> Path:
+    """Return an absolute path as every person can write it: from the project on, or with `~/`."""
+    if file.is_relative_to(project):
+        return file.relative_to(project)  # This keeps a `..`, which may follow a symbolic link.
+    if file.is_relative_to(home):
+        return "~" / file.relative_to(home)
+    return Path(os.path.relpath(file, project))

@@ -6,8 +6,7 @@ from pathlib import Path
 
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.model.login import Login
-from etcd_component.ssh import client, failures, trial
-from etcd_component.ssh.config import DEFAULT_USER, HostConfig
+from etcd_component.ssh import client, failures, handshake, trial
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 
@@ -37,18 +36,22 @@ class Answer:
     """After a mismatch, the name of the machine whose host key was offered, if that is known."""
 
 
-def offered_key(host: HostConfig, bastion: Login | None, key_type: str = "") -> str:
+def offered_key(hop: Login, key_type: str = "") -> str:
     """The host key of whatever answers, which is offered no key of ours. Raises InspectionError.
 
-    Unlike `ssh-keyscan`, this works through a bastion that gives no shell. It prefers a key
-    of `key_type`.
+    Unlike `ssh-keyscan`, this works through a bastion that gives no shell, and through every proxy
+    of OpenSSH's transport. It prefers a key of `key_type`.
     """
-    login = Login(host.host, host.port, host.user or DEFAULT_USER, bastion=bastion, first_use=True)
-    with client.prepared(login, dial_seconds=10, key_type=key_type) as ssh_client:
-        _, _, log = client.run_command(ssh_client, "exit 0", b"", 2 * _SECONDS)
-        with contextlib.suppress(FileNotFoundError):
-            if key := ssh_client.with_host_keys(login).host_key:
-                return key
+    if hop.uses_openssh:
+        login, (key, log) = hop, handshake.offered(hop, key_type)
+    else:
+        login, key = Login(hop.host, hop.port, hop.user, bastion=hop.bastion, first_use=True), ""
+        with client.prepared(login, dial_seconds=10, key_type=key_type) as ssh_client:
+            _, _, log = client.run_command(ssh_client, "exit 0", b"", 2 * _SECONDS)
+            with contextlib.suppress(FileNotFoundError):
+                key = ssh_client.with_host_keys(login).host_key or ""
+    if key:
+        return key
     raise InspectionError(
         failures.of_login(login, log)
         or log.strip().partition("\n")[0][:300].rstrip(".\r")

@@ -57,6 +57,7 @@ def _recalled(login: Login, known: Login | None) -> Login | None:
         agent=accepted.agent,
         alternatives=tuple(each for each in keys if each is not accepted),
         host_key=login.host_key or (known.host_key if login.first_use else None),
+        principal=login.principal if login.host_key else known.principal,
         bastion=bastion,
     )
     return None if found.lacks_host_key else found

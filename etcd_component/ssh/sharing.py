@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Final, TextIO
 
 from etcd_component.model.login import Login
-from etcd_component.ssh import config, launcher
+from etcd_component.ssh import config, launcher, paths
 from etcd_component.ssh.errors import InspectionError, LoginError, NoLoginError
 
 _LOGIN_SECONDS: Final = 60
@@ -42,6 +42,7 @@ def log_in(login: Login, dial_seconds: int) -> Path:
             stderr=subprocess.PIPE,
             text=True,
             errors="replace",
+            cwd=paths.program_directory(),  # The stack's key file may be relative.
             start_new_session=True,
         ) as process:
             try:

@@ -1,12 +1,11 @@
 """Finds the one of several keys that a machine accepts, by logging in."""
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import client
-from etcd_component.ssh.errors import InspectionError, LoginError
+from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
 from etcd_component.ssh.keys import Key
 
 _SECONDS = 6
@@ -22,6 +21,8 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
         return accepted
     names = ", ".join(key.name for key in keys)
     problem = f"{login.user}@{login.host} port {login.port} refuses every key: {names}"
+    if any(key.certificate for key in keys):
+        problem += " (the built-in SSH client offers no certificate from a file)"
     raise LoginError(problem, _refusal_fix(keys))
 
 
@@ -70,11 +71,6 @@ def _is_refusal(log: str) -> bool:
 def _refusal_fix(keys: Sequence[Key]) -> str:
     if fix := next((key.if_refused for key in keys if key.if_refused), ""):
         return fix
-    key = next((key for key in keys if key.certificate), None)
-    if key is None:
-        return "add a public key to its authorized_keys (`ssh-copy-id`), or set another user"
-    default_file = f"{key.name}-cert.pub"
-    fix = f"certificates are only supported through an agent: run `ssh-add {shlex.quote(key.name)}`"
-    if str(key.certificate) == default_file:
-        return fix
-    return f"{fix} after copying {key.certificate} to {default_file}"
+    if any(key.certificate for key in keys):
+        return USE_OPENSSH
+    return "add a public key to its authorized_keys (`ssh-copy-id`), or set another user"

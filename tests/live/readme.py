@@ -152,6 +152,10 @@ def user_environment(lab: Lab, home: Path, client: Path) -> dict[str, str]:
     ssh = home / ".ssh"
     ssh.mkdir(parents=True, mode=0o700)
     shutil.copy(lab.private_key, ssh / "id_ed25519")
+    # `ssh` looks for its default files in the home of /etc/passwd, and not in HOME.
+    (ssh / "config").write_text(
+        f"IdentityFile {ssh}/id_ed25519\nUserKnownHostsFile {ssh}/known_hosts\n"
+    )
     site = home / "site.yaml"
     site.write_text(
         f"archiveUrl: {lab.archive_url!r}\nchecksumsFile: {str(lab.home / 'SHA256SUMS')!r}\n"

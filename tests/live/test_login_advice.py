@@ -10,6 +10,7 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import follow_sudo_advice, new_host_keys, sudo_rules
+from etcd_component.model.login import Transport
 from etcd_component.observe.connections import logins
 from etcd_component.ssh import LoginError, LoginSettings
 from tests.integration.conftest import agent  # noqa: F401 - a fixture
@@ -86,15 +87,17 @@ def test_an_agent_with_more_keys_than_sshd_tries(lab, tmp_path, key):
         make_key(file)
     subprocess.run(["ssh-add", "-q", *others, key], check=True)
 
-    def log_in():
-        socket = os.environ["SSH_AUTH_SOCK"]
-        settings = LoginSettings(home=tmp_path, known_hosts=lab.known_hosts, agent_socket=socket)
-        return settings.login(lab.address(0), private_key_file=Path(key))
+    def log_in(transport):
+        own = {"agent_socket": os.environ["SSH_AUTH_SOCK"], "private_key_file": Path(key)}
+        settings = LoginSettings(
+            home=tmp_path, known_hosts=lab.known_hosts, transport=transport, **own
+        )
+        return settings.login(lab.address(0))
 
     with pytest.raises(LoginError) as refusal:
-        log_in()
-    follow_ssh_add(refusal.value.findings[0][1])
-    assert logins.problem(log_in()) == ""
+        log_in(Transport.BUILTIN)
+    assert refusal.value.cured_by_openssh
+    assert logins.problem(log_in(Transport.OPENSSH)) == ""
 
 
 def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_path, key):

@@ -78,6 +78,7 @@ def test_commands_in_readme_and_operations_print_the_documented_output(nodes, us
     install, init, enter, up = (step.command for step in todo[:4])
     user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; {install}/*.whl")
     screen = user.types(init, STATE, *NEW, ("Save it", "y"), *[(TRUST, "y")] * 3)
+    assert "The project has etcd:sshTransport: openssh" in screen
     assert screen.count("preflight passed") == 3
     assert f"  cd {user.project}\n  {up}\n" in screen
     assert screen.endswith("  pulumi up\n")
@@ -112,12 +113,15 @@ def test_from_a_git_url_init_goes_on_after_each_mishap(nodes, user):
 
     # The node is its own bastion, and nothing listens on its port 23.
     config = user.home / ".ssh/config"
-    jump = f"Host gate\nHostName {address}\nHostKeyAlias gate\nHost {address}\nProxyJump gate\n"
+    usual = config.read_text()
+    jump = (
+        f"{usual}Host gate\nHostName {address}\nHostKeyAlias gate\nHost {address}\nProxyJump gate\n"
+    )
     config.write_text(f"{jump}Port 23\n")
     assert f"[{address}]:23: " in user.types(again, UNLOCK, (TRUST, "y"), status=1)
     config.write_text(jump)
     assert "preflight passed" in user.types(f"{again} --host-key {fingerprint}", UNLOCK)
-    config.unlink()
+    config.write_text(usual)
     user.types("cd my-etcd; pulumi up", *UP)
     user.types(f"grep -rlF --exclude-dir=source '{PASSPHRASE}' .", status=1)
     assert login.read_text() == before

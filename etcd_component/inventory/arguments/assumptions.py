@@ -228,7 +228,10 @@ class Assumptions:
         if not places:
             return None
         if recorded := self.previous.machine(owner).claimed_with:
-            return replace(recorded, host_key=known.host_key or recorded.host_key)
+            if not known.host_key:
+                return recorded
+            principal = known.principal and (recorded.principal or known.principal)
+            return replace(recorded, host_key=known.host_key, principal=principal)
         self.placeholders |= places - self.filled
         return replace(known, host=owner + PLACEHOLDER_DOMAIN)
 

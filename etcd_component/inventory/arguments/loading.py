@@ -43,6 +43,7 @@ from etcd_component.inventory.values.network import address
 from etcd_component.inventory.values.rbac import entry_name
 from etcd_component.model import Cluster, Delivery, InvalidInventory, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
+from etcd_component.ssh import host_keys
 from etcd_component.state.records.stack import StackRecord
 
 _BOOT_SECONDS: Final = 300
@@ -243,6 +244,12 @@ class _Load:
             elif values.get(name, UNKNOWN) is not UNKNOWN:
                 with self.own.at(here):
                     keys[name.removeprefix("ssh_")] = declaration.type.read(values[name])
+                if (
+                    name.endswith("host_key")
+                    and not self.settings.context.login_settings.uses_openssh
+                ):
+                    for refusal in host_keys.refusals(keys.get(name, "")):
+                        self.own.error(here, *refusal)
         return keys if len(self.own.errors) == errors else None
 
     def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:

@@ -16,7 +16,8 @@ from etcd_component.inventory.schema.declarations import Declaration, Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.model.errors import InvalidValue
-from etcd_component.ssh.host_keys import HOST_KEY_TYPES
+from etcd_component.model.login import AUTHORITY
+from etcd_component.ssh.host_keys import HOST_KEY_TYPES, RSA
 
 Container = Literal["list", "map"]
 
@@ -72,13 +73,21 @@ def _shape(
 
 
 def _host_key(value: Any) -> str:
-    """Type and key, from a `.pub` file or the output of `ssh-keyscan`; the best one of several."""
-    for key_type in HOST_KEY_TYPES if isinstance(value, str) else ():
-        if found := re.search(rf"(?<!\S){key_type}[ \t]+([A-Za-z0-9+/]+=*)(?!\S)", value):
-            return f"{key_type} {found[1]}"
+    """Type and key, from a `.pub` file or lines of known_hosts; the best one of several."""
+    lines = value.splitlines() if isinstance(value, str) else []
+    marked = {line: marker[1] if (marker := re.match(r"\s*(@\S+)", line)) else "" for line in lines}
+    for marker, key_types in (
+        ("", HOST_KEY_TYPES),
+        (AUTHORITY, (*HOST_KEY_TYPES, RSA)),
+        ("", (RSA,)),
+    ):
+        text = "\n".join(line for line in lines if marked[line] == marker.strip())
+        for key_type in key_types:
+            if found := re.search(rf"(?<!\S){key_type}[ \t]+([A-Za-z0-9+/]+=*)(?!\S)", text):
+                return f"{marker}{key_type} {found[1]}"
     # It may be the private key, so the message does not repeat it.
     raise InvalidValue(
-        "it is not a public Ed25519 or ECDSA key in OpenSSH's format",
+        "it is not a public Ed25519, ECDSA or RSA key in OpenSSH's format",
         "pass the text of the machine's /etc/ssh/ssh_host_ed25519_key.pub: ssh-ed25519 AAAA...",
     )
 
@@ -89,7 +98,8 @@ def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Dec
         Declaration(
             host_key,
             types.string(_host_key, "type and key"),
-            f"Public host key of the {whose}, Ed25519 or ECDSA.",
+            f"Public host key of the {whose}, Ed25519 or ECDSA. With `openssh` also RSA, or a"
+            " `@cert-authority` line.",
             unset="the one in known_hosts",
             example="ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA==",
         ),

@@ -319,7 +319,8 @@ def _build_instance(
         login_options = context.pop_login_options(ssh_host(host.key), values)
         # The login until keys are looked up for all nodes at once. A lost machine keeps it.
         given = context.login_settings.as_given(login_options)
-        node = Node(node_address, ssh.Login(given.host, given.port, given.user))
+        bare = ssh.Login(given.host, given.port, given.user, transport=given.transport)
+        node = Node(node_address, bare)
         instance = Instance(cluster=cluster, node=node, **values)
         if context.has_monitor and "exporter_port" not in values:
             # Two clusters on one machine have different peer ports, so these differ too.

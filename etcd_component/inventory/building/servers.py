@@ -1,6 +1,6 @@
 """The `hosts` of a client: its servers, each with an SSH login.
 
-Nothing connects to a server here, and a login that cannot be made is only a warning.
+Nothing logs in to a server here, and a login that cannot be made is only a warning.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -76,7 +76,7 @@ def with_logins(
 def _login(entry: ServerEntry, members: Iterable[Instance], context: BuildContext) -> Login:
     options = {"host": entry.host, **entry.options}
     if "private_key_file" in options:
-        options["private_key_file"] = context.resolve(options["private_key_file"])
+        options["private_key_file"] = context.key_file(options["private_key_file"])
     given = context.login_settings.as_given(options)
     node = Node(entry.address, given)
     tenants = [each for each in members if each.node.shares_machine_with(node)]
@@ -94,4 +94,6 @@ def _login(entry: ServerEntry, members: Iterable[Instance], context: BuildContex
     except ssh.LoginError as error:
         problems, fixes = zip(*error.findings, strict=True)
         obstacle = join(", and ", problems), join("; also ", fixes)
-        return replace(given, host_key=history.host_key, obstacle=obstacle)
+        return replace(
+            given, host_key=history.host_key, principal=history.principal, obstacle=obstacle
+        )

@@ -46,8 +46,13 @@ ANSIBLE_ALIASES: Final = MappingProxyType(
 _SSH_OPTIONS: Final = Text(
     "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in {etcd:sshBastion}"
 )
-_SSH_PASSWORD: Final = "SSH passwords are not supported; use a key or an agent"  # noqa: S105
-_SUDO_PASSWORD: Final = "sudo must not require a password"  # noqa: S105
+_SSH_PASSWORD: Final = (
+    "SSH passwords are not supported; run `ssh-copy-id USER@HOST` once for each machine"  # noqa: S105
+)
+_SUDO_PASSWORD: Final = (
+    "sudo must not require a password; as root on each machine, run `visudo` and add the line"  # noqa: S105
+    " `USER ALL=(ALL) NOPASSWD: ALL` at the very end"
+)
 _SUDO: Final = "commands run as root, with plain sudo"
 _HOST_KEYS: Final = Text("host keys are checked unless {etcd:sshHostKeyChecking} is false")
 _KEY: Final = Text("set the secret {etcd:sshPrivateKey}")

@@ -6,7 +6,6 @@ from dataclasses import replace
 from etcd_component.observe.connections import logins
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, probe
-from etcd_component.ssh.config import HostConfig
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.ssh.key_format import fingerprint
@@ -18,7 +17,7 @@ def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple
     keys = _offered([*{each.bastion for each in machines if each.bastion}], trusted)
 
     def through_trusted_bastion(login: Login) -> Login:
-        if login.bastion and (key := keys.get(login.first_hop)):
+        if login.bastion and (key := keys.get((login.bastion.host, login.bastion.port))):
             return replace(login, bastion=replace(login.bastion, host_key=key))
         return login
 
@@ -34,8 +33,7 @@ def _current_key(hop: Login) -> str | None:
     """Return the host's key. Try the login first: sshd counts a mere look as a failed login."""
     if not hop.host_key or kind_of(logins.problem(replace(hop, sudo=False))) is not Kind.HOST_KEY:
         return hop.host_key
-    host = HostConfig(hop.host, hop.host, hop.port, hop.user)
     try:
-        return probe.offered_key(host, hop.bastion, hop.host_key.split()[0])
+        return probe.offered_key(hop, hop.host_key.split()[0])
     except InspectionError:
         return None

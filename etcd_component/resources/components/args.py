@@ -14,6 +14,10 @@ from pulumi import Input
 class SshArgs:
     """How to log in on the machines. What is unset comes from `~/.ssh`, as for `ssh`."""
 
+    transport: Literal["builtin", "openssh"] | None = None
+    """The SSH client. builtin is that of Pulumi's plugin. openssh is each person's own ssh, with
+    its proxies, certificates and agents, and keeps private keys out of the state. Default:
+    builtin."""
     user: Input[str] | None = None
     """Login name on the nodes. ssh_user overrides it. Each person may have their own. Default: User
     of ~/.ssh/config, else root."""
@@ -44,7 +48,8 @@ class SshArgs:
     boot_timeout: str | int | None = None
     """How long an update waits for new machines. Default: 0 for an inventory, 5m for arguments."""
     bastion_host_key: Input[str] | None = None
-    """Public host key of the bastion, Ed25519 or ECDSA. Default: the one in known_hosts."""
+    """Public host key of the bastion, Ed25519 or ECDSA. With openssh also RSA, or a @cert-authority
+    line. Default: the one in known_hosts."""
     bastion_private_key: Input[str] | None = field(default=None, repr=False)
     """Private key for the login on the bastion. Default: ssh.private_key."""
 
@@ -109,7 +114,8 @@ class NodeArgs:
     ssh_private_key_file: Input[str] | None = None
     """Path of the private key. Default: ssh.private_key_file."""
     host_key: Input[str] | None = None
-    """Public host key of the machine, Ed25519 or ECDSA. Default: the one in known_hosts."""
+    """Public host key of the machine, Ed25519 or ECDSA. With openssh also RSA, or a @cert-authority
+    line. Default: the one in known_hosts."""
     ssh_private_key: Input[str] | None = field(default=None, repr=False)
     """Private key for the login on the machine. Default: ssh.private_key."""
 
@@ -158,7 +164,8 @@ class ServerArgs:
     ssh_private_key_file: Input[str] | None = None
     """Path of the private key. Default: ssh.private_key_file."""
     host_key: Input[str] | None = None
-    """Public host key of the machine, Ed25519 or ECDSA. Default: the one in known_hosts."""
+    """Public host key of the machine, Ed25519 or ECDSA. With openssh also RSA, or a @cert-authority
+    line. Default: the one in known_hosts."""
     ssh_private_key: Input[str] | None = field(default=None, repr=False)
     """Private key for the login on the machine. Default: ssh.private_key."""
 
@@ -565,7 +572,8 @@ class MonitorSettingsArgs:
     ssh_private_key_file: Input[str] | None = None
     """Path of the private key. Default: ssh.private_key_file."""
     host_key: Input[str] | None = None
-    """Public host key of the machine, Ed25519 or ECDSA. Default: the one in known_hosts."""
+    """Public host key of the machine, Ed25519 or ECDSA. With openssh also RSA, or a @cert-authority
+    line. Default: the one in known_hosts."""
     ssh_private_key: Input[str] | None = field(default=None, repr=False)
     """Private key for the login on the machine. Default: ssh.private_key."""
     ssh: SshArgs | Mapping[str, Any] | None = field(default=None, repr=False)

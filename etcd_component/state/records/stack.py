@@ -7,7 +7,7 @@ from typing import Final, Self
 
 from etcd_component.model import Instance, Login, Node, resource_names
 from etcd_component.model.login import KnownMachine
-from etcd_component.ssh.login_settings import History
+from etcd_component.ssh.history import History
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import MachineRecord
@@ -119,10 +119,9 @@ class StackRecord:
         return History(
             is_complete=self.available and None not in logins,
             is_new=is_reinstalled or name not in tenants or not self.machine(name).is_claimed,
-            host_key=next((login.host_key for login in logins if login and login.host_key), None),
             has_moved=has_moved,
             bastions=tuple(login.bastion for login in everywhere if login and login.bastion),
-        )
+        ).pinning(next((login for login in logins if login and login.host_key), None))
 
     @cached_property
     def servers(self) -> tuple[Node, ...]:
@@ -133,13 +132,10 @@ class StackRecord:
     def server_history(self, address: str) -> History:
         """Return what is known of a client's server, which may be or have been a member too."""
         history = self.history(address)
-        pinned = (each.login.host_key for each in self.servers if each.address == address)
+        pinned = (e.login for e in self.servers if e.address == address and e.login.host_key)
         bastions = filter(None, (each.login.bastion for each in self.servers))
-        return replace(
-            history,
-            host_key=history.host_key or next(filter(None, pinned), None),
-            bastions=(*history.bastions, *bastions),
-        )
+        history = replace(history, bastions=(*history.bastions, *bastions))
+        return history if history.host_key else history.pinning(next(pinned, None))
 
 
 UNAVAILABLE: Final = StackRecord(available=False)

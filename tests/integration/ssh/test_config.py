@@ -12,6 +12,7 @@ import pytest
 
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, dial, tools
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.loading import load_clusters
 
 MakeKey = Callable[..., Path]
@@ -293,11 +294,18 @@ def test_the_bastion_of_the_stack_overrides_a_proxyjump(configured: Configured) 
         "Host h\n  ProxyJump ops@inner\nHost inner\n  ProxyJump outer\n",
     ],
 )
-def test_two_bastions_are_refused_with_a_workaround(configured: Configured, text: str) -> None:
+def test_two_bastions_are_refused_with_the_other_transport(
+    configured: Configured, text: str
+) -> None:
     ((problem, fix),) = login_findings(configured(text), "h")
     assert "h is behind several bastions (outer and inner)" in problem
-    assert "`ssh -fNL 127.0.0.1:2222:inner:22 outer`" in fix
-    assert "etcd:sshBastion to ops@127.0.0.1:2222" in fix
+    assert fix == "set etcd:sshTransport: openssh, so that your own `ssh` connects"
+
+
+@pytest.mark.parametrize("option", ["KnownHostsCommand /bin/true", "VerifyHostKeyDNS yes"])
+def test_other_sources_of_host_keys_need_openssh(configured: Configured, option: str) -> None:
+    ((problem, fix),) = login_findings(configured(f"{option}\n", check_host_keys=True), "h")
+    assert (problem.split()[-1], fix) == (option.split(maxsplit=1)[0], Code("use-openssh"))
 
 
 def test_a_proxycommand_is_refused(configured: Configured) -> None:
@@ -305,7 +313,7 @@ def test_a_proxycommand_is_refused(configured: Configured) -> None:
         configured("Host h\n  ProxyCommand ssh -W %h:%p gate\n"), "h"
     )
     assert "the SSH configuration of h has a ProxyCommand" in problem
-    assert "ProxyJump" in fix
+    assert fix == Code("use-openssh")
     text = "Host h\n  ProxyJump gate\nHost gate\n  ProxyCommand connect %h\n"
     ((problem, _),) = login_findings(configured(text), "h")
     assert "the SSH configuration of gate has a ProxyCommand" in problem

@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.login import Transport
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, client
 from tests.ssh_server import Server
 
@@ -95,8 +96,15 @@ def test_only_its_own_passphrase_is_preferred_to_the_agent(settings, key, passph
     assert works(login)
 
 
-def test_ssh_add_cures_a_named_key_with_a_certificate(settings, server, make_key):
+def test_openssh_or_an_agent_offers_the_certificate_of_a_named_key(settings, server, make_key):
     authority, key = make_key("authority"), make_key("certified")
     run("ssh-keygen", "-s", authority, "-I", "me", "-n", "root", f"{key}.pub")
     server.accept(authority, "cert-authority")
-    assert works(cured(lambda: settings(private_key_file=key).login(HOST), key))
+    with pytest.raises(LoginError) as refusal:
+        settings(private_key_file=key).login(HOST)
+    assert refusal.value.cured_by_openssh
+    assert works(settings(private_key_file=key, transport=Transport.OPENSSH).login(HOST))
+    run("ssh-add", key)
+    login = settings(private_key_file=key).login(HOST)
+    assert (login.agent, login.private_key) == (True, None)
+    assert works(login)

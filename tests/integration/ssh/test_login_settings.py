@@ -266,7 +266,7 @@ def test_a_missing_known_hosts_file_is_empty(access: LoginSettings, tmp_path: Pa
 @pytest.mark.parametrize(
     ("line", "problem"),
     [
-        ("h {rsa}", "has only host keys of type ssh-rsa for h port 22, which is not supported"),
+        ("h {rsa}", "has only an RSA host key for h port 22"),
         ("@revoked h {ed}", "has only revoked host keys of h port 22"),
         ("h {ed}\n@revoked * {ed}", "has only revoked host keys of h port 22"),
         ("@cert-authority h {ed}", "has only a certificate authority for h port 22"),
@@ -278,7 +278,8 @@ def test_an_unsupported_host_key_is_reported_with_the_reason(
     learn(access, line.format(rsa=public(make_key("r", "rsa")), ed=public(make_key("e"))))
     ((reason, fix),) = login_findings(access, "h")
     assert problem in reason
-    assert "ssh-keyscan -t ed25519,ecdsa -p 22 h" in fix
+    assert ("ssh-keyscan -t ed25519,ecdsa -p 22 h" in fix) == ("revoked" in line)
+    assert ("sshTransport: openssh" in fix) == ("revoked" not in line)
 
 
 def test_another_key_than_the_revoked_one_is_used(access: LoginSettings, make_key: MakeKey) -> None:

@@ -141,7 +141,7 @@ def test_a_single_key_is_not_tried(
     assert server.connections == 0
 
 
-def test_a_certificate_needs_an_agent(
+def test_a_certificate_needs_openssh_or_an_agent(
     with_agent: Callable[..., LoginSettings],
     access: LoginSettings,
     server: Server,
@@ -153,10 +153,7 @@ def test_a_certificate_needs_an_agent(
     server.accept(authority, "cert-authority")
     with pytest.raises(LoginError) as refusal:
         access.login(HOST)
-    ((_, fix),) = refusal.value.findings
-    assert f"only supported through an agent: run `ssh-add {key}`" in fix
-    assert "after copying" not in fix
-    # The fix.
+    assert "offers no certificate from a file" in refusal.value.cured_by_openssh
     assert with_agent(key).login(HOST).agent
     # If the key itself is accepted, no certificate is needed.
     server.accept(key)

@@ -1,5 +1,6 @@
 """Logins of a domain, paths with blanks, and the ways of macOS."""
 
+import base64
 import os
 import re
 import shlex
@@ -39,13 +40,32 @@ def test_sudoers_lines_escape_the_login():
     assert r"`Defaults:CORP\\jdoe !requiretty` and then the line `CORP\\jdoe ALL=" in advice
 
 
-def test_the_socket_of_an_agent_is_quoted(tmp_path, monkeypatch):
+def test_the_socket_of_another_agent_needs_openssh(tmp_path, monkeypatch):
     socket = tmp_path / "Group Containers"
     monkeypatch.setattr(keys, "agent_answers", lambda _: True)
     host = HostConfig("n", "n", 22, None, identity_agent=str(socket))
     with pytest.raises(LoginError) as error:
         keys.default_keys(host, None, tmp_path, None)
-    assert advised(error) == ["export", f"SSH_AUTH_SOCK={socket}"]
+    assert str(socket) in error.value.cured_by_openssh
+
+
+def test_hardware_keys_need_openssh(tmp_path):
+    fields = b"none", b"none", b"", b"\0\0\0\x1ask-ssh-ed25519@openssh.com"
+    cipher, kdf, options, public = (len(each).to_bytes(4) + each for each in fields)
+    body = base64.b64encode(b"openssh-key-v1\0" + cipher + kdf + options + b"\0\0\0\1" + public)
+    mark = "-----{} OPENSSH PRIVATE KEY-----\n"
+    (tmp_path / ".ssh").mkdir()
+    file = tmp_path / ".ssh/id_ed25519_sk"
+    file.write_text(f"{mark.format('BEGIN')}{body.decode()}\n{mark.format('END')}")
+    for more in {}, {"identity_files": (file,)}, {"pkcs11_provider": "token.so"}:
+        with pytest.raises(LoginError) as error:
+            keys.default_keys(HostConfig("n", "n", 22, None, **more), None, tmp_path, None)
+        assert "is for a hardware key" in error.value.cured_by_openssh
+
+
+def test_a_server_with_only_an_rsa_host_key_needs_openssh():
+    log = "Unable to negotiate: no matching host key type found. Their offer: rsa-sha2-512\n"
+    assert "set etcd:sshTransport: openssh" in failures.of_login(Login("n", 22, "root"), log)
 
 
 def test_the_scan_quotes_its_file_and_the_login_of_the_bastion():

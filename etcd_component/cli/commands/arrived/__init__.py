@@ -32,6 +32,7 @@ def run(  # noqa: PLR0913 - one for each flag
     ssh_key: str | None,
     root_password_file: Path | None,
     ask_root_password: bool,
+    ssh_transport: str | None = None,
 ) -> int:
     """Print the state of each scope; return 0 only if all have arrived. Raises ReportedError."""
     expected = dict(map(_count, members or ()))
@@ -42,9 +43,12 @@ def run(  # noqa: PLR0913 - one for each flag
     new = _cluster(source, cluster)
     logins = (source.login(member.login) for member in new.members if member.login)
     nodes = [Node(login.host, login) for login in logins]
-    old_nodes = (
-        connection_flags.machines("--old", old, ssh_user, None, ssh_key)[0] if old else nodes
-    )
+    old_nodes = nodes
+    if old:
+        transport = ssh_transport or next(
+            (e.login.transport for e in nodes if e.login.uses_openssh), None
+        )
+        old_nodes, _ = connection_flags.machines("--old", old, ssh_user, None, ssh_key, transport)
     question = Question(expected, tuple(map(_prefix, scopes or ())), new.access)
     deadline, shown = time.monotonic() + wait, ""
     while True:

@@ -15,7 +15,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.cli import terminal, virtualenv
 from etcd_component.cli.commands import preflight
-from etcd_component.cli.commands.init import archive, environment, state, stored_keys, trust
+from etcd_component.cli.commands.init import archive, environment, state, transport, trust
 from etcd_component.cli.commands.init.files import Blueprint
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.cli.stack import AGENT, Stack, checked
@@ -160,7 +160,6 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
         # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
         if inside.lacks_nodes:
-            stored_keys.warn_unchecked(inside)
             again = shlex.join(["etcd-cluster", "init", *_stack_flag(stack)])
             dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
             return
@@ -199,14 +198,15 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
     if blueprint.is_typed:
         if not blueprint.nodes:
             dialog.explain("No machine was checked: for a typed program, name them with --node.")
-            stored_keys.warn_unchecked(blueprint)
             return False
         flags = {name: getattr(blueprint, name) for name in ("nodes", "ssh_user", "ssh_key")}
+        flags["ssh_transport"] = blueprint.typed_transport
     stack = Stack(blueprint.stack, **flags)
     settings, nodes, servers = stack.declared_logins()
     trust.establish(settings, nodes, fingerprints, servers)
     clusters = stack.clusters("name its machines with --node")
-    stored_keys.warn(blueprint, (one.node.login for each in clusters for one in each.instances))
+    logins = (one.node.login for each in clusters for one in each.instances)
+    transport.warn_of_stored_key(logins, is_typed=blueprint.is_typed)
     dialog.explain("Checking the machines ...")
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")
@@ -252,7 +252,6 @@ def _missing_nodes(blueprint: Blueprint) -> str:
 
 
 def _show_manual_steps(blueprint: Blueprint) -> None:
-    stored_keys.warn_unchecked(blueprint)
     if blueprint.lacks_nodes:
         dialog.explain(_missing_nodes(blueprint))
     login = [

@@ -1,6 +1,7 @@
 """The files of a new project."""
 
 import json
+import os
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,11 +12,15 @@ from urllib.parse import unquote, urlsplit
 import yaml
 
 from etcd_component.cli import installation, terminal
+from etcd_component.cli.commands.init import transport
+from etcd_component.cli.prompts import dialog
 from etcd_component.cli.stack import inventory_of
 from etcd_component.inventory import init_project
 from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.login import Transport
 from etcd_component.model.stack_name import StackName
+from etcd_component.ssh import paths
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so that they are no real machine's."""
@@ -100,6 +105,21 @@ class Blueprint:
         """Whether the written project still has an address that is only an example."""
         return not self.nodes and any(self._has(self.file_of_nodes, each) for each in _EXAMPLES)
 
+    @property
+    def typed_transport(self) -> Transport | None:
+        """The transport that a typed program names, if it is not the default."""
+        program = init_project.read(self.folder / "__main__.py")
+        named = re.search(rf"""(?m)^[^#\n]*\btransport\W+{Transport.OPENSSH}\b""", program)
+        return Transport.OPENSSH if named else None
+
+    @property
+    def _portable_key(self) -> str | None:
+        """The key's path as OpenSSH's transport accepts it."""
+        if not self.ssh_key:
+            return None
+        key = Path(os.path.normpath(self.ssh_key))
+        return str(paths.portable(key, self.folder.resolve(), Path.home()))
+
     def write(self) -> None:
         """Write all files, or none if one of them exists."""
         nodes, user, key = self.nodes or _EXAMPLES, self.ssh_user, self.ssh_key
@@ -111,19 +131,29 @@ class Blueprint:
         inventory = inventory_of(nodes, **{f"etcd_{each}": parameters[each] for each in parameters})
         name = re.sub(r"[^\w.-]+", "-", self.folder.resolve().name, flags=re.ASCII) or "etcd"
         name = StackName.parse(self.stack, name).project
-        config = {"etcd:inventory": inventory, "etcd:sshUser": user, "etcd:sshPrivateKeyFile": key}
+        reason = transport.why_openssh(nodes, user, key, self._portable_key)
+        client, key = (Transport.OPENSSH.value, self._portable_key) if reason else (None, key)
+        ssh = {"transport": client, "user": user, "private_key_file": key}
+        config = {
+            "etcd:inventory": inventory,
+            "etcd:sshTransport": client,
+            "etcd:sshUser": user,
+            "etcd:sshPrivateKeyFile": key,
+        }
         config = {setting: value for setting, value in config.items() if value and not self.typed}
         settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
         files = {
             "Pulumi.yaml": _PROJECT.format(
                 name=json.dumps(name), engine=tested_versions.OLDEST_ENGINE
             ),
-            "__main__.py": _typed(nodes, user, key, parameters) if self.typed else _FROM_INVENTORY,
+            "__main__.py": _typed(nodes, ssh, parameters) if self.typed else _FROM_INVENTORY,
             "requirements.txt": _requirements(self.source or installation.source()),
             self.stack_file: re.sub(r":\n +(\w+_seq: \d+)", r": { \1 }", settings),
         }
         _write(self.folder, files)
         terminal.show(f"Wrote {', '.join(files)}.")
+        if reason:
+            dialog.explain(transport.announcement(reason, is_typed=self.typed))
 
     def require_same(self) -> None:
         """Refuse a flag that the written project contradicts, because no file is overwritten."""
@@ -132,11 +162,13 @@ class Blueprint:
                 f"{self.folder} is a project without {self.stack_file}; write that file, or name"
                 " one of its stacks with --stack"
             )
+        is_absolute = self.ssh_key and self._has(self.file_of_nodes, self.ssh_key)
+        key = self.ssh_key if is_absolute else self._portable_key
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
             ("the project in --stack", "Pulumi.yaml", StackName.parse(self.stack).project),
             ("--ssh-user", self.file_of_nodes, self.ssh_user),
-            ("--ssh-key", self.file_of_nodes, self.ssh_key),
+            ("--ssh-key", self.file_of_nodes, key),
             ("--mirror", self.file_of_nodes, self.mirror),
             ("--typed", "__main__.py", "EtcdCluster" if self.typed else None),
             ("--source", "requirements.txt", self.source and _url(self.source)),
@@ -155,9 +187,8 @@ class Blueprint:
 
 
 def _typed(
-    nodes: Sequence[str], user: str | None, key: str | None, parameters: Mapping[str, object]
+    nodes: Sequence[str], ssh: Mapping[str, str | None], parameters: Mapping[str, object]
 ) -> str:
-    ssh = {"user": user, "private_key_file": key}
     lines = (f'    NodeArgs(seq={seq}, address="{node}"),\n' for seq, node in enumerate(nodes, 1))
     values = (f"{name}={json.dumps(value)}" for name, value in ssh.items() if value)
     arguments = (

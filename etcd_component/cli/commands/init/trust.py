@@ -50,9 +50,11 @@ def _unsettled(
     problems: dict[str, str] = {}
     for login in logins:
         try:
-            # A default gives way to ~/.ssh/config.
+            # A default of the built-in transport gives way to ~/.ssh/config.
             port = None if login.port == DEFAULT_PORT and not settings.port else login.port
             user = None if login.user == DEFAULT_USER else login.user
+            if login.uses_openssh:
+                port, user = login.port or None, login.user or None
             for hop in settings.hops(login.host, port, user):
                 place = host_keys.name_of(hop.config)
                 if place not in problems:
@@ -67,7 +69,7 @@ def _unsettled(
 def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     """Record the key of one machine if it is new and trusted; return the problem, if any."""
     try:
-        offered = probe.offered_key(hop.config, hop.bastion)
+        offered = probe.offered_key(hop.login)
     except InspectionError as error:
         if failures.kind_of(str(error)):
             return str(error)
@@ -76,16 +78,18 @@ def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
     if any(key.marker == "@revoked" and key.text == offered for key in lines):
         return f"its host key {fingerprint} is revoked; give the machine a new one"
-    known = [key for key in lines if not key.marker and key.key_type in host_keys.HOST_KEY_TYPES]
+    key_types = *host_keys.HOST_KEY_TYPES, *[host_keys.RSA] * login.uses_openssh
+    known = [key for key in lines if not key.marker and key.key_type in key_types]
     rivals = [key for key in known if key.key_type == offered.split()[0]]
     if rivals and all(key.text != offered for key in rivals):
-        place = replace(login, host=hop.config.host, port=hop.config.port)
+        place = replace(login, host=hop.login.host, port=hop.login.port)
         forget = shlex.join(["ssh-keygen", "-R", name, "-f", str(rivals[0].file)])
         return failures.of_other_machine(place, fingerprint) or (
             f"its host key has changed to {fingerprint}, so another machine may be answering. If"
             f" you have reinstalled it, run `{forget}`"
         )
-    if known:  # A key of another type is checked by the preflight's login.
+    # A key of another type, or a CA, is checked by the preflight's login.
+    if known or (hop.trust and hop.trust.has(hop.login)):
         return ""
     if trusted or not dialog.has_person():
         if fingerprint not in trusted:

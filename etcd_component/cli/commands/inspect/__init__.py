@@ -58,6 +58,7 @@ def run(
     root_password_file: Path | None,
     ask_root_password: bool,
     new_cluster: bool = False,
+    ssh_transport: str | None = None,
 ) -> int:
     """Print the inventory, and on stderr what stands in the way; then return 1.
 
@@ -65,7 +66,9 @@ def run(
     """
     if not hosts:
         raise ReportedError("name the machines of all members: `etcd-cluster inspect HOST...`")
-    nodes, login = connection_flags.machines("HOST", hosts, ssh_user, ssh_port, ssh_key)
+    nodes, login = connection_flags.machines(
+        "HOST", hosts, ssh_user, ssh_port, ssh_key, ssh_transport
+    )
     password = connection_flags.root_password(root_password_file, ask=ask_root_password)
     answers = inspect(nodes, InspectionRequest(password or ""))
     running = [found for answer in answers for found in answer.running]
@@ -73,6 +76,8 @@ def run(
     if new_cluster or any(is_beyond_adoption(each) or each.is_on("enable-v2") for each in running):
         proposals = _proposals(answers, password, always=new_cluster)
     inventory, findings = report(answers, login, proposals)
+    if inventory and any(node.login.uses_openssh for node in nodes):
+        inventory = inventory_text.NEEDS_OPENSSH + inventory
     terminal.verbatim(inventory, end="")
     if findings:
         terminal.say(f"\nWhat stands in the way of an adoption:\n{findings}", end="")

@@ -15,6 +15,11 @@ from etcd_component.shared.adoption.found import OURS, Found
 from etcd_component.shared.io.printable import printable
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by a stack of this project"}
+NEEDS_OPENSSH = (
+    "# These machines are reached with your own ssh. Before the stack's first update, run:\n"
+    "#   pulumi config set etcd:sshTransport openssh\n"
+)
+"""An inventory cannot hold a setting of its stack."""
 
 
 class _Dumper(yaml.SafeDumper):

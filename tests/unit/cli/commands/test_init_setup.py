@@ -392,12 +392,24 @@ def test_the_manual_steps_for_an_organization_use_pulumi_cloud(desk, capsys):
     assert "  pulumi login\n  pulumi stack init acme/prod\n" in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("holder", ["agent", "node", "bastion"])
-def test_a_key_that_goes_into_the_state_is_named(desk, capsys, monkeypatch, holder):
+@pytest.fixture
+def own_key(desk):
     desk.knows("")
     file = desk.home / ".ssh/id_ed25519"
     subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", file], check=True)
-    key = {holder: file.read_text()}
+    return file
+
+
+def written_settings():
+    return yaml.safe_load(Path("site/stacks/Pulumi.prod.yaml").read_text())["config"]
+
+
+@pytest.mark.parametrize("holder", ["agent", "node", "bastion"])
+def test_a_written_project_keeps_its_transport_and_warns_of_a_stored_key(
+    desk, capsys, monkeypatch, request, holder
+):
+    assert desk.init(flags="--files-only") == 0
+    key = {holder: request.getfixturevalue("own_key").read_text()}
     bastion = Login("b.invalid", 22, "me", private_key=key.get("bastion"))
     instance = mock.Mock()
     instance.node.login = Login("a.invalid", 22, "me", private_key=key.get("node"), bastion=bastion)
@@ -405,13 +417,56 @@ def test_a_key_that_goes_into_the_state_is_named(desk, capsys, monkeypatch, hold
     desk.preflight.return_value = 1
     desk.init(*UNTIL_KEYS, "y", "y")
     said = " ".join(capsys.readouterr().out.split())
-    assert ("SSH key" in said) == (f"({file}) into the state" in said) == (holder != "agent")
-    assert file.read_text().split("\n")[2] not in said
+    assert ("To keep it out, set etcd:sshTransport: openssh" in said) == (holder != "agent")
+    assert key[holder].split("\n")[2] not in said
+    assert "etcd:sshTransport" not in written_settings()
 
 
-def test_the_manual_steps_warn_of_the_key_too(desk, capsys):
+@pytest.mark.parametrize(
+    ("file", "text", "reason"),
+    [
+        ("config", "Host b.invalid\nProxyCommand false\n", "b.invalid has a ProxyCommand"),
+        ("config", "Host a.invalid\nProxyJump one,two\n", "behind several bastions"),
+        ("known_hosts", f"@cert-authority *.invalid {KEY}\n", "only a certificate authority"),
+    ],
+)
+def test_a_login_that_needs_openssh_gets_it(desk, capsys, file, text, reason):
+    desk.knows("")
+    (desk.home / ".ssh" / file).write_text(text)
     assert desk.init(flags="--files-only") == 0
-    assert "without an SSH agent, an update copies your private" in capsys.readouterr().out
+    assert written_settings()["etcd:sshTransport"] == "openssh"
+    assert reason in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.usefixtures("own_key")
+def test_a_personal_key_is_kept_out_of_the_state(desk, capsys):
+    assert desk.init(flags="--files-only") == 0
+    assert written_settings()["etcd:sshTransport"] == "openssh"
+    assert (
+        "The project has etcd:sshTransport: openssh, because your private SSH key would otherwise"
+    ) in " ".join(capsys.readouterr().out.split())
+
+
+def test_the_key_of_a_flag_is_written_in_a_form_that_applies(desk, own_key):
+    flags = f"--ssh-key {own_key}"
+    assert desk.init(*UNTIL_KEYS, "y", "y", flags=flags) == 0
+    assert written_settings()["etcd:sshPrivateKeyFile"] == "~/.ssh/id_ed25519"
+    assert desk.init("secret", flags=flags) == 0
+    assert desk.init(flags=f"{flags}.other") == 1
+
+
+def test_a_site_file_with_an_absolute_key_keeps_the_built_in_transport(desk, own_key):
+    Path("site.yml").write_text(f"sshPrivateKeyFile: {own_key}\n")
+    desk.shell = {"ETCD_SITE": "site.yml"}
+    assert desk.init(flags="--files-only") == 0
+    assert "etcd:sshTransport" not in written_settings()
+
+
+@pytest.mark.usefixtures("own_key")
+def test_a_typed_program_is_checked_with_its_transport(desk):
+    assert desk.init(*UNTIL_KEYS, "y", "y", flags="--typed") == 0
+    assert 'SshArgs(transport="openssh")' in Path("site/__main__.py").read_text()
+    assert desk.preflight.call_args.kwargs["ssh_transport"] == "openssh"
 
 
 def test_a_server_of_a_client_gets_its_key_recorded_but_fails_nothing(desk, monkeypatch, capsys):

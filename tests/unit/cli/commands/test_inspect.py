@@ -12,7 +12,6 @@ import yaml
 
 from etcd_component.cli.commands import inspect
 from etcd_component.cli.main import main
-from etcd_component.model.login import Login
 from etcd_component.plan.adoption.setting_changes import changes
 from etcd_component.render import backup
 from etcd_component.shared.access.permissions import RangePermission
@@ -217,7 +216,7 @@ def command(monkeypatch, tmp_path, capsys):
     monkeypatch.chdir(tmp_path)
     for name in ("ETCD_SITE", "SSH_AUTH_SOCK"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr(LoginSettings, "login", lambda own, host: Login(host, own.port, own.user))
+    monkeypatch.setattr(LoginSettings, "login", lambda own, host: own.as_given({"host": host}))
     monkeypatch.setattr(getpass, "getpass", lambda _: "typed")
     (tmp_path / "password").write_text("from a file\n")
     (tmp_path / "empty").touch()
@@ -268,6 +267,12 @@ def test_a_wrong_command_line_asks_no_machine(command, line, error):
     assert (status, sent) == (3, [])
     assert error in output
     assert "hunter2" not in output
+
+
+def test_the_inventory_says_which_transport_has_reached_its_machines(command):
+    setting = "#   pulumi config set etcd:sshTransport openssh\n"
+    assert setting in command("db --ssh-transport openssh")[1]
+    assert setting not in command("db")[1]
 
 
 def test_an_earlier_release_gets_an_upgrade_and_a_note_about_patroni():

@@ -1,0 +1,74 @@
+"""The choice of the transport for a new project. A project that is written keeps its own."""
+
+import os
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
+from etcd_component.cli.prompts import dialog
+from etcd_component.inventory.stack_config import FlagPath, StackSettings, parse_settings
+from etcd_component.inventory.values.network import address
+from etcd_component.model.errors import Diagnostics
+from etcd_component.model.login import Transport
+from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh.errors import USE_OPENSSH
+
+
+def why_openssh(
+    nodes: Sequence[str], user: str | None, key: str | None, written_key: str | None
+) -> str:
+    """Return why a new project needs OpenSSH's transport; empty if not. Nothing is contacted.
+
+    `key` is the absolute path of `--ssh-key`, and `written_key` its form for that transport.
+    """
+    refusals = Diagnostics()
+    _settings(user, written_key, Transport.OPENSSH, refusals)
+    if refusals.errors:
+        return ""  # The site file has a key that only the built-in transport takes.
+    settings = _settings(user, key and FlagPath(key), None, Diagnostics()).context.login_settings
+    if settings.uses_openssh:
+        return "your site file has it"
+    # An unknown host key would hide the private keys of a login.
+    unchecked = replace(settings, check_host_keys=False)
+    for each in unchecked, settings:
+        for node in nodes:
+            try:
+                if _has_private_key(each.login(address(node), may_dial=False)):
+                    return "your private SSH key would otherwise go into the state"
+            except LoginError as error:
+                if problem := error.cured_by_openssh:
+                    return problem
+    return ""
+
+
+def announcement(reason: str, *, is_typed: bool) -> str:
+    """Return the line which says that the project has the setting."""
+    setting = _terms(is_typed=is_typed).setting("etcd:sshTransport", Transport.OPENSSH.value)
+    return f"The project has {setting}, because {reason}."
+
+
+def warn_of_stored_key(logins: Iterable[Login], *, is_typed: bool) -> None:
+    """Warn if a project with the built-in transport logs in with a private key."""
+    if any(map(_has_private_key, logins)):
+        dialog.explain(
+            "warning: an update copies your private SSH key into the state, where everyone with"
+            " its passphrase can read it. To keep it out,"
+            f" {render(USE_OPENSSH, _terms(is_typed=is_typed))}."
+        )
+
+
+def _terms(*, is_typed: bool) -> Terms:
+    return Terms.ARGUMENTS if is_typed else Terms.INVENTORY
+
+
+def _settings(
+    user: str | None, key: str | None, transport: Transport | None, diagnostics: Diagnostics
+) -> StackSettings:
+    given = {"sshUser": user, "sshPrivateKeyFile": key, "sshTransport": transport}
+    return parse_settings(given.get, os.environ, diagnostics)
+
+
+def _has_private_key(login: Login) -> bool:
+    hops = filter(None, (login, login.bastion))
+    return any(each.private_key for hop in hops for each in (hop, *hop.alternatives))
