@@ -12,7 +12,7 @@ from typing import Any, Final
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client
+from etcd_component.ssh import client, route
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
@@ -32,6 +32,8 @@ _REQUEST_SECONDS: Final = 1.5
 """Limit of a request to a member."""
 _RELAY_SECONDS: Final = 8.0
 """Further time for members that must be queried through their nodes."""
+_PROXY_SECONDS: Final = 6.0
+"""Further time for a login through a person's proxy, which may take seconds to start."""
 _TIMED_OUT: Final = "timed out"
 
 
@@ -95,6 +97,8 @@ class DriftObserver:
 
     def _inspect_node(self, instance: Instance) -> None:
         login, directory = instance.node.login, Path(self._directory.name) / instance.name
+        if login.uses_openssh and route.is_proxied(login):
+            self._deadline = max(self._deadline, time.monotonic() + SECONDS + _PROXY_SECONDS)
         try:
             node = client.prepare(login, directory, dial_seconds=_CONNECT_SECONDS)
             self._relays[instance.name] = partial(relay.dial, node)

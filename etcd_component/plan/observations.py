@@ -78,6 +78,8 @@ class UploadTrial:
     """The login prints this line before SFTP starts."""
     greeting_source: str = ""
     sftp_fault: str = ""
+    is_roots_home: bool = False
+    """The faulty home is root's whatever the user, so another login would not help."""
 
 
 @dataclass(frozen=True, slots=True)

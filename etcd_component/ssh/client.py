@@ -8,6 +8,7 @@ never to an argument list or the environment.
 import contextlib
 import os
 import re
+import selectors
 import shutil
 import signal
 import socket
@@ -29,6 +30,8 @@ from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""
 _DIAL_SECONDS = 4
+_START_SECONDS = 3
+"""A shared connection that starts no command in this time may have lost its machine."""
 
 _NODE, _BASTION = "node", "bastion"
 _Stream = BinaryIO | socket.socket | int
@@ -60,21 +63,28 @@ class SshClient:
     dial_seconds: int = _DIAL_SECONDS
 
     def start(
-        self, line: str, *options: str, before: str = "", **streams: Any
+        self,
+        line: str,
+        *options: str,
+        before: str = "",
+        seconds: float = sharing.LOGIN_SECONDS,
+        may_share: bool = True,
+        **streams: Any,
     ) -> subprocess.Popen[bytes]:
         """Start `ssh` with these options, to run `before` and then the command line.
 
-        With OpenSSH's transport it logs in first, and raises NoLoginError or InspectionError.
+        With OpenSSH's transport it first opens the shared connection, for which `seconds` is the
+        limit, and raises NoLoginError or InspectionError.
         """
         if not self.login.uses_openssh:
             argv = ["ssh", "-F", str(self.directory / "config"), "-T", *options, _NODE]
             line = before + line
-        elif self.login.lacks_host_key:
+        elif self.login.lacks_host_key or not may_share:
             argv = launcher.for_command(
                 self.login, self.dial_seconds, before, options, self.directory
             )
         else:
-            sharing.log_in(self.login, self.dial_seconds)
+            sharing.log_in(self.login, self.dial_seconds, seconds)
             argv = launcher.for_command(self.login, self.dial_seconds, before, options)
         return subprocess.Popen(
             [*argv, line],
@@ -283,7 +293,11 @@ def session(
     source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
     streams = {"stdin": source, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     try:
-        process = client.start(command, *["-v"] * verbose, before=f"echo {_STARTED}; ", **streams)
+        process = client.start(
+            command, *["-v"] * verbose, before=f"echo {_STARTED}; ", seconds=seconds, **streams
+        )
+        if client.login.uses_openssh and not client.login.lacks_host_key:
+            _end_if_silent(client, process)
     except NoLoginError as failed:
         return SshSession(UNREACHABLE, "", failed.log)
     try:
@@ -306,10 +320,26 @@ def session(
     return SshSession(process.returncode, own, log, greeting)
 
 
+def _end_if_silent(client: SshClient, process: subprocess.Popen[bytes]) -> None:
+    """Raise NoLoginError if the machine of a shared connection has stopped answering."""
+    assert process.stdout
+    with selectors.DefaultSelector() as output:
+        output.register(process.stdout, selectors.EVENT_READ)
+        if output.select(_START_SECONDS):
+            return
+        log = sharing.silence(client.login, client.dial_seconds, client.directory)
+        if not log or output.select(0):
+            return
+    end(process)
+    sharing.give_up(client.login)
+    raise NoLoginError(log)
+
+
 def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
     """Whether the node has an SFTP server, and the text that the login prints before it starts.
 
     Without input, a server sends nothing and ends. Raises InspectionError after `seconds`.
+    It is only for the built-in transport, because the other one uploads without SFTP.
     """
     process = client.start(
         "sftp",
@@ -349,4 +379,8 @@ def kill(process: subprocess.Popen[bytes]) -> None:
 def end(process: subprocess.Popen[bytes]) -> None:
     """As `kill`, and wait for it."""
     kill(process)
-    process.communicate()
+    # A shared connection holds the pipes until its machine answers, so they are not read.
+    for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
+        with contextlib.suppress(OSError):
+            pipe.close()
+    process.wait()

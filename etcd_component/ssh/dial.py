@@ -1,6 +1,7 @@
 """The probes that connect to an SSH port without a login. No other module dials one.
 
 Each answer is false or empty if the probe has found out nothing, and callers then go on without it.
+That is always so for OpenSSH's transport: only `ssh` knows the way, and it limits its waits.
 """
 
 import contextlib
@@ -30,6 +31,8 @@ _COOKIE = 16
 
 def is_unreachable(login: Login, seconds: float) -> bool:
     """Return whether the first hop of a login refuses a connection, or accepts none in time."""
+    if login.uses_openssh:
+        return False
     try:
         socket.create_connection(login.first_hop, seconds).close()
     except OSError:
@@ -39,13 +42,14 @@ def is_unreachable(login: Login, seconds: float) -> bool:
 
 def lacks_server(login: Login) -> bool:
     """Return whether no SSH server answers at the first hop of a login."""
-    return not host_key_types(login.bastion or login)
+    return not login.uses_openssh and not host_key_types(login.bastion or login)
 
 
 def silent_hops(logins: Iterable[Login], seconds: float) -> list[tuple[str, int]]:
     """Return the first hops that accept a connection but send no banner. All are tried at once."""
     deadline = time.monotonic() + seconds
-    ports = [_Port(hop) for hop in dict.fromkeys(login.first_hop for login in logins)]
+    hops = dict.fromkeys(login.first_hop for login in logins if not login.uses_openssh)
+    ports = [_Port(hop) for hop in hops]
     # Daemon threads: resolving a name has no time limit.
     checks = [Thread(target=port.check, args=[deadline], daemon=True) for port in ports]
     for check in checks:
@@ -60,7 +64,7 @@ def host_key_types(login: Login) -> frozenset[str]:
 
     For Ed25519 and ECDSA, the algorithm has the name of the key type. See RFC 4253, section 7.1.
     """
-    if login.bastion:
+    if login.bastion or login.uses_openssh:
         return frozenset()
     try:
         with socket.create_connection((login.host, login.port), _OFFER_SECONDS) as connected:
@@ -73,7 +77,7 @@ def host_key_types(login: Login) -> frozenset[str]:
 
 def host_keys(login: Login, key_type: str) -> set[str]:
     """Return a machine's current host keys of a type; none behind a bastion."""
-    if login.bastion:
+    if login.bastion or login.uses_openssh:
         return set()
     name = key_type.removeprefix("ssh-").partition("-")[0]
     options = ["-T", str(_SCAN_SECONDS), "-t", name, "-p", str(login.port)]

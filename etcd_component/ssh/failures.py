@@ -6,9 +6,11 @@ from enum import Enum, auto
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
-from etcd_component.model.login import Login
+from etcd_component.model.login import AUTHORITY, Login
+from etcd_component.ssh import launcher_log
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
+from etcd_component.ssh.launcher_log import LauncherLog
 
 RELOGIN = Command("etcd-cluster relogin")
 
@@ -18,6 +20,14 @@ _ONLY_RSA = re.compile(r"no matching host key type found\. Their offer: (\S*rsa-
 _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
+_UNTRUSTED = "Host key verification failed"
+_UNTRUSTED_NAME = re.compile(r"for (\S+) (?:has changed|and you have requested strict checking)")
+_BAD_CERTIFICATE = re.compile(r"Certificate invalid: [^\r\n]*")
+_NO_PROGRAM = re.compile(
+    r"\bexec\b.*(not found|permission denied)|command not found|unknown command"
+    r"|sh:.*no such file or directory",
+    re.IGNORECASE,
+)
 _NO_SUDO = re.compile(
     r"^.*(sudo: (command )?not found|(not found|unknown command):? .?sudo\b).*",
     re.MULTILINE | re.IGNORECASE,
@@ -38,13 +48,16 @@ class Kind(Enum):
     DENIED = auto()
     """The server accepts none of the keys."""
     SUDO = auto()
+    UNCLEAR = auto()
+    """A proxy has made no connection, and only other machines can show whose fault that is."""
     OTHER = auto()
 
 
 class Failure(Text):
     """The reason of a failure that is no sign of a machine being down. It reads with its remedy.
 
-    Either the machine has answered, or the attempt has ended before it, as at the bastion.
+    Either the machine has answered, or the attempt has ended before it, as at the bastion. One of
+    `Kind.UNCLEAR` is no sign by itself.
     """
 
     kind: Kind
@@ -81,11 +94,14 @@ NOT_ROOT = failure(
 
 
 def open_port(port: int) -> str:
-    """Return what to do about the SSH port of a machine that runs, but cannot be reached."""
+    """Return what to do about the SSH port of a machine that runs, but cannot be reached.
+
+    Port 0 is each person's own, for which the command gets a placeholder.
+    """
     return (
         "check its sshd, its firewall and the route to it. If it has `ufw limit`, which rejects the"
         " sixth connection within 30 s, run `ufw prepend allow proto tcp from ADDRESS to any port"
-        f" {port}` there, with the address that your logins come from"
+        f" {port or 'SSH_PORT'}` there, with the address that your logins come from"
     )
 
 
@@ -98,8 +114,15 @@ def with_hint(log: str) -> str:
 
 def of_login(login: Login, log: str) -> Failure | None:
     """Why `ssh` did not log in, from its log; None if the machine may be down."""
-    if "Host key verification failed" in log:
-        return _changed_host_key(login, log)
+    if problem := launcher_log.own_error(log):
+        return failure(problem, _try_by_hand(login))
+    if ended := launcher_log.read(log):
+        return _of_launcher(login, ended)
+    if login.uses_openssh:
+        return None  # The command had started.
+    if _UNTRUSTED in log:
+        hop = login.bastion if login.bastion and " for bastion " in log else login
+        return _changed_host_key(hop, hop.port, log, at_bastion=hop is not login)
     if denied := _DENIED.search(log):
         bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
         said = denied[0].strip().rstrip(".")
@@ -136,6 +159,99 @@ def _no_password(hop: Login) -> Remedy:
     return by_hand(Action.OTHER, words)
 
 
+def is_unanswered(login: Login, log: str) -> bool:
+    """Return whether the launcher has had no answer. A firewall's rejection is an answer."""
+    failed = of_login(login, log)
+    is_silent = failed is None or failed.at_bastion or failed.kind is Kind.UNCLEAR
+    return is_silent and "Connection refused" not in log
+
+
+def of_silent_proxy(login: Login, said: str) -> Failure:
+    """Return the failure of a proxy that has ended or hangs, and does not show why."""
+    problem = f"the proxy makes no connection to {login.host} " + (
+        f"({said})" if said else "and prints no reason"
+    )
+    remedy = _try_by_hand(login).otherwise(
+        "only if the proxy works, the machine may be down (see `etcd-cluster help dead-machine`)"
+    )
+    return failure(problem, remedy, Kind.UNCLEAR)
+
+
+def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
+    if ended.is_lost or ended.ends_at_last_hop:
+        return None
+    if failed := _of_hop(login, ended):
+        return failed
+    if _UNTRUSTED in ended.before:
+        return _changed_host_key(login, ended.port, ended.before, at_bastion=False)
+    if denied := _DENIED.search(ended.before):
+        return failure(denied[0].strip().rstrip("."), _own_key(login, ended), Kind.DENIED)
+    if ended.is_proxied:
+        return of_silent_proxy(login, ended.words)
+    if not ended.before.strip():
+        words = f"look for the cause in the log of sshd on {login.host}"
+        problem = "sshd has denied the login, as with /run/nologin"
+        return failure(problem, by_hand(Action.LOOK, words))
+    return None
+
+
+def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
+    """Return the failure if the log proves that the attempt has ended before the machine."""
+    if not ended.closed_tunnels:
+        return None
+    log, kind, remedy = ended.before, Kind.OTHER, _try_by_hand(login)
+    if _UNTRUSTED in log:
+        name = found[1] if (found := _UNTRUSTED_NAME.search(log)) else "the hop"
+        if (hop := login.bastion) and name == (hop.principal or "bastion"):
+            return _changed_host_key(hop, hop.port, log, at_bastion=True)
+        event = f"your known_hosts does not vouch for {name}"
+        remedy = _try_by_hand(login, "check that host key, and correct your known_hosts")
+    elif _DENIED.search(log):
+        event, kind = "a hop refuses the login", Kind.DENIED
+        remedy = _try_by_hand(login, "add your key there (`ssh-copy-id`) or renew your certificate")
+    elif _NO_CONNECTION.search(log) or ended.is_not_forwarded:
+        event = "a hop does not answer"
+        remedy = _try_by_hand(login, "start that hop if it is off, or check the route to it")
+    elif _NO_PROGRAM.search(log):
+        event = "its program cannot be run"
+        remedy = _try_by_hand(login, "install it, or correct ProxyCommand in ~/.ssh/config")
+    else:
+        return None
+    problem = f"the proxy to {login.host} fails: {event} ({ended.words})"
+    return failure(problem, remedy, kind, at_bastion=True)
+
+
+def _try_by_hand(login: Login, first: str = "correct your SSH configuration or proxy") -> Remedy:
+    line = shlex.join(["ssh", *_destination(login, login.user, login.port), "true"])
+    return by_hand(Action.LOOK, f"{first}, until `{line}` works without a prompt")
+
+
+def _destination(login: Login, user: str, port: int) -> list[str]:
+    """Return the arguments by which `ssh` and `ssh-copy-id` take the stack's way to a machine."""
+    words = ["-p", str(port)] if port else []
+    if hop := login.bastion:
+        host = f"[{hop.host}]" if ":" in hop.host else hop.host
+        jump = f"{hop.user}@" * bool(hop.user) + host + f":{hop.port}" * bool(hop.port)
+        words += ["-o", f"ProxyJump={jump}"]
+    return [*words, f"{user}@{login.host}" if user else login.host]
+
+
+def _own_key(login: Login, ended: LauncherLog) -> Remedy:
+    line = shlex.join(["ssh-copy-id", *_destination(login, ended.user, ended.port)])
+    words = (
+        f"add your key with `{line}`. If you use a certificate, check with `ssh-keygen -L` that it"
+        f" has not expired and names {ended.user}; if you use an agent, that `ssh-add -l` lists"
+        " the key among its first six"
+    )
+    if not login.user and ended.user == "root":
+        words += f". To log in as another user, set `User` for {login.host} in ~/.ssh/config"
+    return by_hand(Action.LOOK, words)
+
+
+def _place(host: str, port: int) -> str:
+    return f"{host} port {port}" if port else host
+
+
 def _other_key(hop: Login) -> Remedy:
     words = Text(
         "{agent}add the key to the authorized_keys of {user} on {address}; if the stack has another"
@@ -149,10 +265,20 @@ def _other_key(hop: Login) -> Remedy:
     return by_hand(Action.LOOK, words)
 
 
-def _changed_host_key(login: Login, log: str) -> Failure:
-    hop = login.bastion if login.bastion and " for bastion " in log else login
-    at_bastion = hop is not login
-    problem = f"the host key of {'the bastion ' * at_bastion}{hop.host} port {hop.port} has changed"
+def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> Failure:
+    place = "the bastion " * at_bastion + _place(hop.host, port)
+    if hop.host_key and hop.host_key.startswith(AUTHORITY):
+        invalid = _BAD_CERTIFICATE.search(log)
+        authority = fingerprint(hop.host_key.removeprefix(AUTHORITY))
+        problem = f"{place} has no valid host certificate from the pinned CA {authority}"
+        words = (
+            "check this machine's clock, and that the right machine has that address; then sign"
+            f" its host key with that CA for the name {hop.principal or hop.host}, and reload its"
+            " sshd. If the CA was replaced, see `etcd-cluster help state/ssh-logins`"
+        )
+        problem += f" ({invalid[0]})" if invalid else ""
+        return failure(problem, by_hand(Action.LOOK, words), Kind.HOST_KEY, at_bastion=at_bastion)
+    problem = f"the host key of {place} has changed"
     offered = re.search(r"the (\w+) key sent by the remote host is\s+(SHA256:[\w+/]+)", log)
     if not (offered and hop.host_key):
         return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
@@ -165,13 +291,14 @@ def _changed_host_key(login: Login, log: str) -> Failure:
 
 def of_other_machine(login: Login, offered: str) -> Failure | None:
     """Return the failure if the stack knows this fingerprint, but only at other addresses."""
-    owners = [each for each in login.known_machines if fingerprint(each.host_key) == offered]
+    keyed = (each for each in login.known_machines if not each.host_key.startswith(AUTHORITY))
+    owners = [each for each in keyed if fingerprint(each.host_key) == offered]
     if not owners or any((each.host, each.port) == (login.host, login.port) for each in owners):
         return None
     owner = owners[0]
     problem = (
-        f"{login.host} port {login.port} answers with the host key of {owner.name}, which was at"
-        f" {owner.host} port {owner.port}"
+        f"{_place(login.host, login.port)} answers with the host key of {owner.name}, which was at"
+        f" {_place(owner.host, owner.port)}"
     )
     words = Text(
         "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"
@@ -215,7 +342,10 @@ def _if_new(hop: Login) -> str:
 
 
 def of_sudo(login: Login, log: str) -> Failure | None:
-    """Why sudo did not run a command that has failed with this log; None if it did run it."""
+    """Why sudo did not run a command that has failed with this log; None if it did run it.
+
+    The login must have its user; see `route.effective`.
+    """
     if not login.sudo:
         return None
     user = re.sub(r"[\\ !=:,()#]", r"\\\g<0>", login.user)  # As sudoers(5) escapes a name.

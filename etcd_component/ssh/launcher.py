@@ -18,7 +18,7 @@ the same for every person, so later releases must go on reading it.
 | `seconds`, `pauses` | the limit of a connection, and the pauses between attempts |
 | `before` | shell code that runs before the line |
 | `options` | options of `ssh` without blanks, which outrank the launcher's |
-| `learn` | a directory that gets the host keys of a first use; nothing is shared then |
+| `learn` | a directory that gets the host keys; the run shares nothing and has one attempt |
 
 With an empty line it only logs in, and prints the socket of the shared connection. A line that
 begins with sudo runs in root's home, and without sudo if the person logs in as root.

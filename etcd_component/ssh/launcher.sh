@@ -5,6 +5,8 @@
 # The state records this text with every step, and a plain `pulumi destroy` runs it from there, so it needs no
 # other file of this project. launcher.py explains the arguments. Lines that hold only a comment are not recorded.
 set -fu
+# ssh refuses to include a file that a group can write.
+umask go-w
 host='' port='' user='' key='' name='' pin='' via='' via_port='' via_user='' via_key='' via_name='' via_pin=''
 upload='' before='' options='' forced='' detached='' learn='' seconds=5 pauses='1 3 7'
 while [ $# -gt 1 ]; do eval "${1%%=*}=\${1#*=}" && shift; done
@@ -16,13 +18,16 @@ own=/tmp/etcd-ssh-$(id -u)
 [ -d "$own" ] || mkdir -m 700 "$own" 2>/dev/null
 # shellcheck disable=SC3067 # dash, bash, ksh and BusyBox have it
 if [ -L "$own" ] || [ ! -O "$own" ]; then fail "$own is not a directory of yours; remove it"; fi
-work=$(mktemp -d "$own/XXXXXX") || exit 255
+work=$(mktemp -d "$own/run-XXXXXX") || exit 255
 trap 'rm -rf "$work"' EXIT
 trap 'exit 255' HUP INT TERM
 # Nothing may prompt, not even a ProxyCommand: a read from the terminal would stop Pulumi's plugin for good.
 export SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force
 trap '' TTIN TTOU
 unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
+# A person who lacks the stack's key uses their own, and ssh would warn of that in every step.
+case $key in \~/*) key=${HOME:-}${key#?} ;; esac
+[ -r "$key" ] || key=''
 
 # A person who lacks the stack's key file uses their own keys. ssh would warn, and it ignores HOME.
 found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
@@ -49,10 +54,12 @@ user=$(value user) proxy=$(value 'proxy[jc][a-z]*')
 trust() {
 	[ "$3" != own ] || { echo StrictHostKeyChecking=yes && return; }
 	{ printf '%s\n' "$3" && grep -hs '^@revoked' "${HOME:-}/.ssh/known_hosts" /etc/ssh/ssh_known_hosts; } >"$work/$1.known"
-	echo "${3:+StrictHostKeyChecking=yes HostKeyAlgorithms=-ssh-dss} StrictHostKeyChecking=no HostKeyAlias=${2:-$1}" \
+	echo "${3:+StrictHostKeyChecking=yes} StrictHostKeyChecking=no HostKeyAlias=${2:-$1}" \
 		"UserKnownHostsFile=$work/$1.known GlobalKnownHostsFile=/dev/null VerifyHostKeyDNS=no UpdateHostKeys=no" \
 		CheckHostIP=no HashKnownHosts=no NoHostAuthenticationForLocalhost=no
 	if_known gssapikeyexchange=no
+	# This replaces a personal list that lacks the pin's type. Before 8.2, ssh would then no longer prefer that type.
+	case ${3:+$seen} in *securitykeyprovider*) echo HostKeyAlgorithms=-ssh-dss ;; esac
 	case $seen in *stdinnull* | *knownhostscommand*) echo KnownHostsCommand=none ;; esac
 }
 # An older ssh refuses newer keywords, and IgnoreUnknown would displace the person's own.
@@ -76,19 +83,23 @@ if [ -n "$via" ]; then
 fi
 forced="-T $forced -oControlPath=$(socket "$name $pin $seen")"
 where="$user@$host port $(value port)${proxy:+ through a proxy}"
+# Only at this level does every ssh report a closed proxy, which tells a hop's failure from the machine's.
+level=${proxy:+-oLogLevel=INFO}
 
 # Log in first, so that a retry never repeats the line, and the shared connection holds none of its streams.
 if [ -n "$learn" ]; then
-	rm "$work/share" && forced="-oControlPath=none $forced"
+	rm "$work/share" && forced="-oControlPath=none $level $forced"
 	trap 'cp "$work/node.known" "$work/bastion.known" "$learn" 2>/dev/null; rm -rf "$work"' EXIT
 elif ! dial -O check -- "$host" </dev/null >/dev/null 2>&1; then
-	# A shared connection hides what its proxy prints, so only the first attempt shares.
+	# A shared connection hides what its proxy prints, so with a proxy only the first attempt shares.
 	share='-oControlMaster=auto -oControlPersist=30'
 	for pause in ${proxy:+0} $pauses last; do
+		# The shared proxy must outlive a line's process group. A mere login has a session of its own already.
 		# shellcheck disable=SC2086 # a list of words
-		(detached=$(command -v setsid); dial $share -- "$host" 'exit 0') </dev/null >/dev/null 2>"$work/log"
+		(detached=${1:+$(command -v setsid)} forced="$level $forced"; dial $share -- "$host" 'exit 0') </dev/null >/dev/null 2>"$work/log"
 		[ $? = 255 ] || break
-		log=$(cat "$work/log") share='-oControlMaster=no -oControlPersist=no'
+		log=$(cat "$work/log")
+		[ -z "$proxy" ] || share='-oControlMaster=no -oControlPersist=no'
 		case $pause${proxy:+ proxy }$log in
 		last* | *'Permission denied ('* | *'Too many auth'* | *'Host key verif'* | ?' proxy '*'during banner'*)
 			printf '%s\n' "$log" >&2 && fail "no login as $where"
@@ -115,6 +126,7 @@ forced="$options $forced"
 	dial -oControlMaster=no -oControlPersist=no -- "$host" "$before$line"
 ) || {
 	status=$?
-	[ $status != 255 ] || fail "the connection as $where was lost"
-	exit $status
+	[ $status = 255 ] || exit $status
+	[ -z "$learn" ] || fail "no login as $where"
+	fail "the connection as $where was lost"
 }

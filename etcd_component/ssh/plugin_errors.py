@@ -4,7 +4,9 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from etcd_component.ssh.failures import open_port
+from etcd_component.model.login import Login, Transport
+from etcd_component.ssh import failures, launcher_log
+from etcd_component.ssh.failures import Kind, open_port
 
 _LOST: Final = re.compile(
     r"without exit status|connection (lost|closed|reset|timed out)|broken pipe|\bEOF\b",
@@ -22,6 +24,12 @@ _NO_LOGIN: Final = re.compile(r"failed attempts: ")
 """The words of Go's libraries for SSH, SFTP and TCP, which the plugin passes on."""
 _CLOSED: Final = "does not answer over SSH"
 _DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
+KILLED: Final = "signal: killed"
+"""The error of a launcher that the plugin has ended, as it does at the first Ctrl-C."""
+_LAUNCHER_FAILED: Final = "exit status 255"
+_AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
+_MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that machine. {_AGAIN}"
+_PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
 
 
 def explanation(
@@ -34,25 +42,54 @@ def explanation(
     """
     # The command line and its output follow, which may have any words.
     own = re.split(r': running "|\n', error)[0]
+    if own.endswith(KILLED):
+        return (
+            f"{step} was interrupted, and counts as failed even if it has finished on its machine."
+            " Fix: run `pulumi up` again, which repeats the step safely"
+        )
+    if own.endswith(_LAUNCHER_FAILED):
+        text = _of_launcher(address, error.partition("\n")[2], sign_of_life)
+        return text and f"{step}: {text}"
     if _REFUSED.search(error):
-        return f"{step}: the host key or sudo stops the login; `pulumi preview` shows the fix"
+        return f"{step}: {_PREVIEW}"
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
         return ""
     if dialled := _DIALLED.search(own):
         address, port = address or dialled[1], int(dialled[2])
-    machine = f"the machine {address}" if address else "its machine"
-    mend = f"{open_port(port)}. Then run `pulumi up` again, which repeats the step safely"
     if _BASTION.search(own):
+        mend = f"{open_port(port)}. {_AGAIN}"
         return f"{step}: the bastion {_CLOSED}. Fix: start it if it is off; otherwise {mend}"
-    if sign := sign_of_life(address):
+    return f"{step}: {_of_machine(address, port, sign_of_life(address), is_silent=is_silent)}"
+
+
+def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
+    if not (ended := launcher_log.read(log)):
+        return ""  # The launcher's other errors explain themselves.
+    address = address or ended.host
+    login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)
+    failed = failures.of_login(login, log)
+    if failed is None:
+        return _of_machine(address, ended.port, sign_of_life(address), is_silent=not ended.is_lost)
+    # Only a preview knows the pins, of which the stack's bastion has one too.
+    if failed.kind is Kind.HOST_KEY or " for bastion " in log:
+        return _PREVIEW
+    if failed.kind is Kind.UNCLEAR and (sign := sign_of_life(address)):
+        return f"the machine {address} runs ({sign}), but {failed.problem}. Fix: {_MEND_PROXY}"
+    return f"{failed.problem}. Fix: {failed.remedy}. {_AGAIN}"
+
+
+def _of_machine(address: str, port: int, sign: str, *, is_silent: bool) -> str:
+    machine = f"the machine {address}" if address else "its machine"
+    mend = f"{open_port(port)}. {_AGAIN}"
+    if sign:
         event = _CLOSED if is_silent else "its SSH connection was lost during this step"
-        return f"{step}: {machine} runs ({sign}), but {event}. Fix: {mend}"
+        return f"{machine} runs ({sign}), but {event}. Fix: {mend}"
     if is_silent:
         event = f"{_CLOSED}, and whether it runs at that address is unknown"
     else:
         event = "went away during this step, or only the connection did"
     return (
-        f"{step}: {machine} {event}. Fix: start it if it is off; otherwise {mend}. Only if it is"
+        f"{machine} {event}. Fix: start it if it is off; otherwise {mend}. Only if it is"
         " gone for good, see `etcd-cluster help dead-machine`"
     )

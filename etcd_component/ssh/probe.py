@@ -6,7 +6,7 @@ from pathlib import Path
 
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.model.login import Login
-from etcd_component.ssh import client, failures, handshake, trial
+from etcd_component.ssh import client, failures, handshake, launcher_log, route, trial
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 
@@ -85,14 +85,19 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
             return Answer(trial.settled(ssh_client.with_host_keys(login)), output)
     if advice := client.other_user(log):
         return Answer(login, problem=advice)
-    explain = failures.of_login if status == client.UNREACHABLE else failures.of_sudo
-    if failed := explain(login, log):
+    if status == client.UNREACHABLE:
+        failed = failures.of_login(login, log)
+    else:
+        failed = failures.of_sudo(route.effective(login), log)
+    if failed:
         hop = login.bastion if failed.at_bastion else login
         mismatch = hop if failed.kind is Kind.HOST_KEY else None
         is_denied = failed.kind is Kind.DENIED or not log.strip()
         return Answer(
             login, "", failed.problem, mismatch, is_denied, failed.remedy, failed.answered_by
         )
+    if (ended := launcher_log.read(log)) and ended.words:
+        return Answer(login, problem=ended.words)
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
     said = "; ".join([*filter(None, lines)][-2:])

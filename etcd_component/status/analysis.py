@@ -10,7 +10,7 @@ from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.collect.witnesses import witnesses
+from etcd_component.status.collect.witnesses import with_silent_machines, witnesses
 from etcd_component.status.findings.backups import newest_backups
 from etcd_component.status.findings.causes import diagnosed
 from etcd_component.status.findings.links import unreliable_voters
@@ -23,6 +23,7 @@ from etcd_component.status.triage.situation import situation_of
 
 def analyze(observation: Observation) -> Report:
     """Return the report about an observed cluster."""
+    observation = replace(observation, facts=with_silent_machines(observation.facts))
     sides = sides_of(observation)
     cluster, rows = observation.cluster, _rows(observation, sides)
     view = ClusterView(observation, rows, sides, situation_of(observation, rows))

@@ -19,7 +19,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts, FormerMember
-from etcd_component.ssh import Login, client
+from etcd_component.ssh import Login, client, route
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from etcd_component.status.analysis import analyze
@@ -200,6 +200,8 @@ def query_members(
 
     def query(url: str) -> ObservedMember:
         direct = (known or {}).get(url) or members.query_member(url, tls, seconds=seconds)
+        if _may_be_foreign(cluster, direct):
+            direct = ObservedMember(error="no answer")
         return through(tunnels.get(url), url, direct)
 
     def query_all(urls: Sequence[str]) -> dict[str, ObservedMember]:
@@ -235,6 +237,16 @@ def query_members(
         if member.client_urls and not statuses.keys() & set(member.client_urls)
     ]
     return statuses | query_all(undeclared), cluster_status
+
+
+def _may_be_foreign(cluster: DesiredCluster, direct: ObservedMember) -> bool:
+    """Return whether a direct failure may only show that this machine is in another network.
+
+    There, a member's name is unknown, or its address is that of a machine with another certificate.
+    """
+    is_untrusted = direct.reached and not (direct.certificate or direct.expired)
+    logins = (each.login for each in cluster.members if each.login and each.login.uses_openssh)
+    return (is_untrusted or direct.is_unresolved) and any(map(route.is_proxied, logins))
 
 
 def query_former(

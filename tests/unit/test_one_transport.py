@@ -16,9 +16,10 @@ OTHER_CONNECTIONS = {
     "observe/existing_etcd/running_etcd.py": ["(instance.node.address, instance.client_port)"],
     "resources/messages/reachability.py": ["(instance.node.address, instance.client_port)"],
     "ssh/keys.py": ["path"],
+    "ssh/sharing.py": ["str(path)"],
     "status/collect/signs_of_life.py": ["(address, port)"],
 }
-"""What the program connects to besides SSH ports: etcd's client port, and the SSH agent."""
+"""What the program connects to besides SSH ports: etcd's client port, and local sockets."""
 
 
 def program():

@@ -26,7 +26,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client
+from etcd_component.ssh import DEFAULT_USER, client, route
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -171,7 +171,7 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         if status == 0 and command_line.proves(printed):
             return True, f"preflight passed ({result['details']}){warnings}"
     reason = nodes.failure_reason(login, status, complaint, printed)
-    if status == 1 and not login.sudo and login.user != DEFAULT_USER:
+    if status == 1 and not login.sudo and route.effective(login).user != DEFAULT_USER:
         reason = logins.problem(login) or reason
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."

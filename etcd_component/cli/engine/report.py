@@ -17,6 +17,7 @@ from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.remote_agent import transcript
+from etcd_component.ssh.plugin_errors import KILLED
 from etcd_component.state import backend, results, steps
 
 _CONSEQUENCE: Final = re.compile(
@@ -25,7 +26,8 @@ _CONSEQUENCE: Final = re.compile(
 )
 """What Pulumi adds to another error."""
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
-_REFUSED: Final = "Process exited with status 1"
+_REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
+"""The causes that add nothing to the output of the agent or of the launcher."""
 _DIAL: Final = re.compile(r"Dial (?:proxy |from proxy )?(\d+)/(\w+) failed: retrying")
 _CANCELLING: Final = " received; cancelling"
 _UNSENT: Final = " hostLogFailed="
@@ -267,5 +269,7 @@ def _sentences(urn: str, lines: list[str]) -> list[str]:
 
 def _failed_step(urn: str, cause: str, output: str) -> str:
     lines = _sentences(urn, output.split("\n"))
-    heading = f"error: {_name(urn)} failed:" + ("" if lines and cause == _REFUSED else f" {cause}")
+    heading = f"error: {_name(urn)} failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
+    if cause == KILLED:
+        heading = f"error: {_name(urn)} was interrupted" + (":" if lines else "")
     return "\n  ".join([heading, *lines])

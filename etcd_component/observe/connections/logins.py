@@ -28,6 +28,8 @@ def problem(login: Login) -> str:
     except InspectionError as error:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)
+        if login.uses_openssh:  # Its steps run the same `ssh`, so they would fail too.
+            return str(error) if failures.kind_of(str(error)) else failures.failure(str(error))
         # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
         return "no SSH server answers" if dial.lacks_server(login) else ""
 
@@ -77,6 +79,8 @@ def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) 
     """
     reason = problem(recorded)
     kind = failures.kind_of(reason)
+    if recorded.uses_openssh:  # The person's own configuration cures it, and no other login.
+        return reason if kind in {Kind.DENIED, Kind.HOST_KEY, Kind.SUDO} else ""
     if kind is Kind.DENIED or (reason and successor(recorded, today, state)):
         return reason.problem if isinstance(reason, failures.Failure) else reason
     return reason if kind in {Kind.HOST_KEY, Kind.SUDO} else ""

@@ -1,6 +1,7 @@
 """Finds out before an update whether its files can be uploaded to the homes of the logins.
 
-Pulumi's plugin uploads by SFTP, and its errors name neither the cause nor a fix.
+Pulumi's plugin uploads by SFTP, and its errors name neither the cause nor a fix. With OpenSSH's
+transport, a command writes the file into root's home.
 """
 
 import contextlib
@@ -96,6 +97,8 @@ def trial(upload: Upload) -> UploadTrial:
 def _trial(node: SshClient, upload: Upload) -> UploadTrial:
     printed, seen = _look(node, upload)
     found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
+    if node.login.uses_openssh:
+        return replace(found, is_roots_home=bool(found.home_fault))
     if not (printed or seen["sftp"]):
         return found
     # Only a trial is proof: `internal-sftp` needs no shell, and sshd runs no ~/.ssh/rc for SFTP.

@@ -7,7 +7,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
 from etcd_component.shared.adoption.found import Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import dial
+from etcd_component.ssh import dial, route
 from etcd_component.status.discovery.inspection import inspect
 
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
@@ -30,7 +30,7 @@ def observed(plan: ClusterPlan) -> list[str]:
 def _may_run(instance: Instance) -> bool:
     """Whether a login is worth its time. A new machine refuses the connection at once."""
     login = instance.node.login
-    if not login.bastion:
+    if not route.is_proxied(login):
         try:
             socket.create_connection(
                 (instance.node.address, instance.client_port), _CONNECT_SECONDS

@@ -77,7 +77,8 @@ def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
             "no file can be uploaded, because {reason}",
             reason=trial.home_fault,
         )
-        advice: str = join("; or ", filter(None, (trial.home_cure, _OTHER_LOGIN)))
+        other = "give root a home on a local disk" if trial.is_roots_home else _OTHER_LOGIN
+        advice: str = join("; or ", filter(None, (trial.home_cure, other)))
         yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.greeting is not None:
         text = Coded(

@@ -6,6 +6,7 @@ from dataclasses import replace
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import either, join
+from etcd_component.model.login import Login
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
@@ -57,15 +58,19 @@ def _only_warns(plan: StackPlan) -> bool:
     return plan.run.is_preview and (ssh_logins.is_cure(plan) or not plan.run.needs_all_steps)
 
 
+def _place(login: Login) -> str:
+    """Return the machine of a login, with the user and the port if the stack sets them."""
+    user = f"{login.user}@" if login.user else ""
+    return user + login.host + (f", port {login.port}" if login.port else "")
+
+
 def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
     lines = [
         Coded(
             "recorded-login-fails",
-            "  {names} on {user}@{address}, port {port}: {reason}",
+            "  {names} on {machine}: {reason}",
             names=join_words(each.needed_by),
-            user=each.login.user,
-            address=each.login.host,
-            port=each.login.port,
+            machine=_place(each.login),
             reason=each.reason,
         )
         for each in outdated

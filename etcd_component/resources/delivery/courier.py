@@ -22,6 +22,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryRequest,
     Mode,
 )
+from etcd_component.ssh import route
 
 Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
 
@@ -146,8 +147,8 @@ class Courier:
             looks = [_request(residents[name], LOOK) for name in others]
             return self._visit(login, [*requests, *looks])[: len(requests)]
 
-        # Only a bastion limits how many logins may begin at once.
-        if any(login.bastion for login in by_login):
+        # Only a bastion or a proxy limits how many logins may begin at once.
+        if any(map(route.is_proxied, by_login)):
             answers = for_each(ask, by_login)
         else:
             with ThreadPoolExecutor(_MOST_VISITS) as pool:

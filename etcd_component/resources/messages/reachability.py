@@ -16,12 +16,13 @@ from urllib.parse import urlsplit
 import pulumi
 
 from etcd_component.advice.text import Text, render
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster, Instance, Login
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
+from etcd_component.ssh import route
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
 
@@ -82,28 +83,50 @@ def silent(cluster: Cluster) -> dict[str, str]:
 
     If none answers, a firewall may block all client ports from here, so only refused connections
     count. A member that any node reaches is behind such a firewall, and gets no warning.
+    Behind a person's proxy, only the nodes are asked.
     """
     instances = cluster.present
+    hidden = [each for each in instances if _is_behind_own_proxy(each.node.login)]
+    direct = [each for each in instances if each not in hidden]
     with ThreadPoolExecutor(len(instances) or 1) as pool:
-        errors = list(pool.map(_connect, instances))
+        obstacles = pool.map(lambda each: _obstacle_of_nodes(each, instances), hidden)
+        errors = list(pool.map(_connect, direct))
         suspects = [
-            (instance, error)
-            for instance, error in zip(instances, errors, strict=True)
+            (instance, _described(error))
+            for instance, error in zip(direct, errors, strict=True)
             if error and (None in errors or isinstance(error, ConnectionRefusedError))
         ]
-        answers = list(pool.map(lambda each: _answers_a_node(each[0], instances), suspects))
+        answers = pool.map(lambda each: _answers_a_node(each[0], instances), suspects)
+        problems = [each for each, answer in zip(suspects, answers, strict=True) if not answer]
+        problems += zip(hidden, obstacles, strict=True)
     return {
         instance.name: Text(
             "{name} does not answer at {endpoint} ({problem}). `etcd-cluster status` shows why, and"
             " what to do; {new_address}",
             name=instance.name,
             endpoint=instance.endpoint,
-            problem=_described(error),
+            problem=problem,
             new_address=NEW_ADDRESS,
         )
-        for (instance, error), does_answer in zip(suspects, answers, strict=True)
-        if not does_answer
+        for instance, problem in problems
+        if problem
     }
+
+
+def _is_behind_own_proxy(login: Login) -> bool:
+    return login.uses_openssh and route.is_proxied(login)
+
+
+def _obstacle_of_nodes(instance: Instance, instances: Sequence[Instance]) -> str:
+    """Return why the nodes cannot connect to a member; empty if one can, or if none answers."""
+    peers = [each for each in instances if each is not instance][:2]
+    found = ""
+    for asked in (instance, *peers):
+        seen = signs_of_life.obstacle(asked.node.login, instance.node.address, instance.client_port)
+        if seen == "":
+            return ""
+        found = found or seen or ""
+    return found
 
 
 def _answers_a_node(instance: Instance, instances: Sequence[Instance]) -> bool:

@@ -28,15 +28,17 @@ class Follower:
     def __init__(self, login: Login, keys: Path, take: Callable[[str], None]) -> None:
         """Log in, with temporary files in `keys`. Raises InspectionError and OSError.
 
-        A machine that does not answer gives no lines.
+        A machine that does not answer gives no lines, or one of those errors.
         """
         command = command_line([*as_root(sudo=login.sudo), "sh", "-c", _SCRIPT])
         self._ready = threading.Event()
         with client.prepared(login, keys) as node:
             # `ssh` ends when this socket is closed, even if this process is killed.
             self._socket, remote = socket.socketpair()
-            with remote:
+            with remote, contextlib.ExitStack() as on_error:
+                on_error.enter_context(self._socket)
                 self._ssh = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+                on_error.pop_all()
             self._reader = threading.Thread(target=self._read, args=[take], daemon=True)
             self._reader.start()
             self._ready.wait(nodes.SECONDS)

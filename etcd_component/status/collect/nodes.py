@@ -11,7 +11,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.machine.python import INSTALL_PYTHON
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, failures
+from etcd_component.ssh import client, failures, launcher_log, route
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind, failure
@@ -82,7 +82,7 @@ def login_failure(login: Login, seconds: float = SECONDS) -> str:
     if status == client.UNREACHABLE:
         return failure_reason(login, status, stderr)
     if status:
-        return failures.of_sudo(login, stderr) or ""
+        return failures.of_sudo(route.effective(login), stderr) or ""
     uid = stdout.strip()
     return failures.NOT_ROOT if uid.isdecimal() and int(uid) else ""
 
@@ -93,15 +93,17 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
         return failure(advice)
     if status != client.UNREACHABLE:
         text = _last_words(status, stderr, stdout)
-        return failures.of_sudo(login, stderr) or _no_python(login, status, text) or failure(text)
-    if login.bastion and "stdio forwarding failed" in stderr:
+        refusal = failures.of_sudo(route.effective(login), stderr)
+        return refusal or _no_python(login, status, text) or failure(text)
+    ended = launcher_log.read(stderr)
+    if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:
+        hop = f"the bastion {login.bastion.host}" if login.bastion else "the last hop"
         return (
-            f"the bastion {login.bastion.host} answers, but cannot connect to {login.host} port"
-            f" {login.port}, or forbids that (AllowTcpForwarding, PermitOpen)"
+            f"{hop} answers, but cannot connect to {login.host} port {(ended or login).port},"
+            " or forbids that (AllowTcpForwarding, PermitOpen)"
         )
-    return failures.of_login(login, stderr) or failures.with_hint(
-        _last_words(status, stderr, stdout)
-    )
+    log = ended.before if ended and not ended.is_lost else stderr
+    return failures.of_login(login, stderr) or failures.with_hint(_last_words(status, log, stdout))
 
 
 def _last_words(status: int, stderr: str, stdout: str) -> str:

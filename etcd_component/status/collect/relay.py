@@ -12,11 +12,20 @@ from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
+from etcd_component.ssh.errors import InspectionError, NoLoginError
 
 _LOGIN_SECONDS: Final = 7
 _MARK: Final = "etcd-relay:"
 _MAX_LINES, _MAX_LINE = 1000, 4096
 """Limits of what the login's start files may print before the script runs."""
+
+
+class NoRelayError(Unreachable):
+    """The node has not run the script, so nothing is known about the port."""
+
+    def __init__(self) -> None:
+        """Set the one message."""
+        super().__init__("no connection through its node")
 
 
 def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket:
@@ -25,7 +34,11 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
     local, remote = socket.socketpair()
     with remote:
         # `ssh` ends when the connection is closed.
-        process = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+        try:
+            process = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+        except (NoLoginError, InspectionError):
+            local.close()
+            raise NoRelayError from None
     try:
         local.settimeout(_LOGIN_SECONDS + seconds)
         local.sendall(script)
@@ -47,4 +60,4 @@ def _await_connection(local: socket.socket) -> None:
                 raise Unreachable(problem.strip())
             if mark:
                 return
-    raise Unreachable("no connection through its node")
+    raise NoRelayError

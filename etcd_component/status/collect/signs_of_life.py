@@ -9,10 +9,11 @@ from urllib.parse import urlsplit
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Login
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import client
+from etcd_component.ssh import client, route
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import relay
+from etcd_component.status.collect.relay import NoRelayError
 
 _SECONDS: Final = 1.0
 _LOGIN_SECONDS: Final = 2
@@ -35,8 +36,8 @@ def of_machine(previous: StackRecord, host: str) -> str:
     for own in tenants:
         if not (port := urlsplit(own.client_url or own.declared_client_url).port):
             continue
-        # Outside of a bastion, a private address may be that of another machine.
-        if not logins[own.name].bastion and _accepts(own.address, port):
+        # Outside of a proxy, a private address may be that of another machine.
+        if not route.is_proxied(logins[own.name]) and _accepts(own.address, port):
             return f"its etcd accepts connections on port {port}"
         peers = (each.name for each in records if each.cluster == own.cluster and each is not own)
         if name := witness({each: logins[each] for each in peers}, own.address, port):
@@ -57,9 +58,16 @@ def _accepts(address: str, port: int) -> bool:
 
 
 def _reaches(login: Login, address: str, port: int) -> bool:
+    return obstacle(login, address, port) == ""
+
+
+def obstacle(login: Login, address: str, port: int) -> str | None:
+    """Return why a node cannot connect to a port: empty if it can, None if it cannot be asked."""
     try:
         with client.prepared(login, dial_seconds=_LOGIN_SECONDS) as node:
             relay.dial(node, address, port, _SECONDS).close()
-    except (InspectionError, Unreachable, OSError):
-        return False
-    return True
+    except (InspectionError, NoRelayError, OSError):
+        return None
+    except Unreachable as error:
+        return str(error)
+    return ""

@@ -1,9 +1,26 @@
-"""The nodes that reach a member, which may be unreachable from here."""
+"""What other nodes know about a member that may be unreachable from here."""
 
 from collections.abc import Mapping
 
-from etcd_component.shared.diagnosis.links import ANSWERED, OPEN
+from etcd_component.shared.diagnosis.links import ANSWERED, BLOCKED, OPEN
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.ssh.failures import Failure, Kind
+
+
+def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:
+    """Return the facts with a plain text for each unclear failure that the other nodes explain.
+
+    If they answer, and none gets as far as the machine either, the proxy is not at fault.
+    """
+    inspected = (each for each in facts.values() if isinstance(each, Facts))
+    links = [link for each in inspected for link in each.readings.network.links]
+    settled = dict(facts)
+    for name, failed in facts.items():
+        if isinstance(failed, Failure) and failed.kind is Kind.UNCLEAR:
+            outcomes = {link.outcome for link in links if link.name == name}
+            if outcomes and outcomes.issubset(BLOCKED):
+                settled[name] = f"{failed.problem}, and the other nodes cannot reach it either"
+    return settled
 
 
 def witnesses(name: str, facts: Mapping[str, Facts | str]) -> tuple[str, ...]:

@@ -21,16 +21,16 @@ from etcd_component.cli import terminal
 from etcd_component.cli.commands.dashboards import vmui
 from etcd_component.cli.commands.dashboards.download import vmui_files
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import Login, client, failures
+from etcd_component.ssh import Login, client, failures, forwarding, launcher_log, route
 from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 
 LOGIN_SECONDS = 20
 _DIAL_SECONDS = LOGIN_SECONDS // 2
+_PROXY_SECONDS = 15
+"""What the launcher adds to its limit for a proxy."""
 SERVICE_SECONDS = 5
 """How long a monitor may refuse connections, as during a restart."""
-
-_KEEPALIVE = ("-oServerAliveInterval=15", "-oServerAliveCountMax=4")
 
 
 def run(stack: str, port: int) -> None:
@@ -76,27 +76,22 @@ def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Po
     with tempfile.TemporaryDirectory(prefix="etcd-dashboards-") as name:
         log = Path(name) / "log"
         ssh_client = client.prepare(monitor.login, Path(name, "ssh"), dial_seconds=_DIAL_SECONDS)
-        with log.open("wb") as stderr:
-            process = ssh_client.start(
-                "",
-                *("-N", "-oLogLevel=INFO", "-oExitOnForwardFailure=yes", *_KEEPALIVE),
-                *("-L", f"127.0.0.1:{port}:{target}"),
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                stderr=stderr,
-            )
-        try:
-            _await_answer(monitor, port, process, log, stack)
+        seconds = LOGIN_SECONDS + _PROXY_SECONDS * monitor.login.uses_openssh
+        limit = time.monotonic() + seconds
+        with forwarding.opened(ssh_client, f"127.0.0.1:{port}:{target}", log, limit) as process:
+            _await_answer(monitor, port, process, log, stack, limit)
             yield process
-        finally:
-            client.end(process)
 
 
 def _await_answer(
-    monitor: Monitor, port: int, process: subprocess.Popen[bytes], log: Path, stack: str
+    monitor: Monitor,
+    port: int,
+    process: subprocess.Popen[bytes],
+    log: Path,
+    stack: str,
+    login_limit: float,
 ) -> None:
     opener = vmui.direct_opener(monitor.ca)
-    login_limit = time.monotonic() + LOGIN_SECONDS
     service_limit = None
     while True:
         if process.poll() is not None:
@@ -125,8 +120,10 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
     """Why `ssh` ended, from its log, and how to fix it."""
     lines = [line.strip() for line in log.splitlines() if line.strip()] or ["ssh ended"]
     failed = failures.of_login(monitor.login, log)
-    if failed and failed.kind is failures.Kind.HOST_KEY:
+    if failed and (failed.kind is failures.Kind.HOST_KEY or monitor.login.uses_openssh):
         return failed
+    if ended := launcher_log.read(log):
+        return _unreachable(monitor.login, ended.words)
     relogin = f"run: etcd-cluster relogin {stack}"
     for pattern, fix in {
         "Permission denied|Too many authentication failures": (
@@ -143,9 +140,13 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
 
 def _unreachable(login: Login, reason: str) -> str:
     host, port = login.first_hop
+    client_side = "this machine"
+    if login.uses_openssh:
+        host, port = login.host, route.effective(login).port
+        client_side = "the proxy" if route.is_proxied(login) else client_side
     return (
         f"the monitor's machine {login.host} cannot be reached ({reason}); check that it runs and"
-        f" that {host} port {port} is open to this machine"
+        f" that {host} port {port} is open to {client_side}"
     )
 
 

@@ -13,8 +13,8 @@ def with_start_file(monkeypatch, text):
     """Run commands in a local shell that runs `text` first. Returns the list of its processes."""
     started = []
 
-    def start(_, *arguments, **streams):
-        argv = ["sh", "-c", f"{text}\n{arguments[-1]}"]
+    def start(_, line, *_options, before="", seconds=0, **streams):
+        argv = ["sh", "-c", f"{text}\n{before}{line}"]
         started.append(subprocess.Popen(argv, start_new_session=True, **streams))
         return started[-1]
 

@@ -1,0 +1,75 @@
+"""The parts of what a failed launcher has printed. Pure.
+
+Released launchers stay in states, so this must go on reading their last lines.
+"""
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+_OWN: Final = "etcd-ssh: "
+_ENDING: Final = re.compile(
+    _OWN + r"(no login|the connection) as (?P<user>.*)@(?P<host>\S+) port (?P<port>\d+)"
+    r"(?P<proxy> through a proxy)?(?P<lost> was lost)?"
+)
+_CLOSINGS: Final = (
+    re.compile(r"Connection (closed|reset) by UNKNOWN port"),
+    re.compile(r"(kex|ssh)_exchange_identification: "),
+)
+"""What an `ssh` prints when its proxy ends. Depending on its version, it prints either or both."""
+_NO_FORWARDING: Final = re.compile(r"stdio forwarding (request )?failed", re.IGNORECASE)
+_NOISE: Final = re.compile(r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm")
+_LONGEST_QUOTE: Final = 300
+
+
+@dataclass(frozen=True, slots=True)
+class LauncherLog:
+    """A failed connection, with the user and the port of the person who has tried it."""
+
+    user: str
+    host: str
+    port: int
+    is_proxied: bool
+    is_lost: bool
+    """The login had worked, so the command may have started."""
+    before: str
+    """The lines of `ssh`, its hops and its proxy."""
+
+    @property
+    def closed_tunnels(self) -> int:
+        """How many `ssh` processes have lost their proxy. A failed hop ends all that follow it."""
+        return max(len(each.findall(self.before)) for each in _CLOSINGS) * self.is_proxied
+
+    @property
+    def is_not_forwarded(self) -> bool:
+        """Whether a hop has accepted the login, but has not connected to the next host."""
+        return self.is_proxied and bool(_NO_FORWARDING.search(self.before))
+
+    @property
+    def ends_at_last_hop(self) -> bool:
+        """Whether that next host is the machine itself."""
+        return self.is_not_forwarded and self.closed_tunnels <= 1
+
+    @property
+    def words(self) -> str:
+        """The last lines that may name a cause, joined for a quotation."""
+        lines = (line.strip() for line in self.before.splitlines() if not _NOISE.search(line))
+        return "; ".join([*filter(None, lines)][-3:])[:_LONGEST_QUOTE].rstrip(".")
+
+
+def read(log: str) -> LauncherLog | None:
+    """Return the parts of a log; None unless it ends with a failed or lost connection."""
+    before, _, last = log.strip().rpartition("\n")
+    # A command that is cut off may leave its own last line unfinished.
+    if not (found := _ENDING.search(last)):
+        return None
+    user, host, port, proxy, lost = found.group("user", "host", "port", "proxy", "lost")
+    return LauncherLog(user, host, int(port), bool(proxy), bool(lost), before)
+
+
+def own_error(log: str) -> str:
+    """Return why the launcher has not even tried to connect; empty if it has."""
+    *before, last = log.strip().splitlines() or [""]
+    if not last.startswith(_OWN) or read(log):
+        return ""
+    return last.removeprefix(_OWN) + (f" ({before[0].strip()})" if before else "")

@@ -1,0 +1,41 @@
+"""How a login reaches its machine from here. For OpenSSH, the person's configuration decides."""
+
+from dataclasses import replace
+
+from etcd_component.model.login import Login
+from etcd_component.ssh import config
+from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
+from etcd_component.ssh.errors import LoginError
+
+
+def is_proxied(login: Login) -> bool:
+    """Return whether a bastion or a proxy lies between, so that its address may mean nothing here.
+
+    There may be no route to the address, or it may be that of another machine.
+    """
+    return bool(first_proxy(login))
+
+
+def first_proxy(login: Login) -> str:
+    """Return the name of the first bastion, or else the ProxyCommand; empty if there is neither."""
+    if login.bastion:
+        return login.bastion.host
+    if not login.uses_openssh:
+        return ""
+    own = _own(login)
+    return own.jumps[0].host if own.jumps else own.proxy_command or ""
+
+
+def effective(login: Login) -> Login:
+    """Return the login with this person's user and port. It is only for messages."""
+    if not login.uses_openssh or (login.user and login.port):
+        return login
+    own = _own(login)
+    return replace(login, user=own.user or DEFAULT_USER, port=own.port)
+
+
+def _own(login: Login) -> HostConfig:
+    try:
+        return config.own_config(login)
+    except LoginError:  # The launcher reports an invalid configuration.
+        return HostConfig(login.host, login.host, login.port or DEFAULT_PORT, login.user)
