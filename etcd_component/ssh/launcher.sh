@@ -25,9 +25,10 @@ trap 'exit 255' HUP INT TERM
 export SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force
 trap '' TTIN TTOU
 unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
-# A person who lacks the stack's key uses their own, and ssh would warn of that in every step.
-case $key in \~/*) key=${HOME:-}${key#?} ;; esac
-[ -r "$key" ] || key=''
+
+# A person who lacks the stack's key file uses their own keys. ssh would warn, and it ignores HOME.
+found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
+key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
 
 # A person who lacks the stack's key file uses their own keys. ssh would warn, and it ignores HOME.
 found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }

@@ -49,7 +49,7 @@ def explanation(
         )
     if own.endswith(_LAUNCHER_FAILED):
         text = _of_launcher(address, error.partition("\n")[2], sign_of_life)
-        return text and f"{step}: {text}"
+        return text and f"{step}: " + text
     if _REFUSED.search(error):
         return f"{step}: {_PREVIEW}"
     is_silent = bool(_SILENT.search(own))
@@ -75,8 +75,10 @@ def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> 
     if failed.kind is Kind.HOST_KEY or " for bastion " in log:
         return _PREVIEW
     if failed.kind is Kind.UNCLEAR and (sign := sign_of_life(address)):
-        return f"the machine {address} runs ({sign}), but {failed.problem}. Fix: {_MEND_PROXY}"
-    return f"{failed.problem}. Fix: {failed.remedy}. {_AGAIN}"
+        return (
+            f"the machine {address} runs ({sign}), but " + failed.problem + f". Fix: {_MEND_PROXY}"
+        )
+    return failed.problem + ". Fix: " + failed.remedy + f". {_AGAIN}"
 
 
 def _of_machine(address: str, port: int, sign: str, *, is_silent: bool) -> str:

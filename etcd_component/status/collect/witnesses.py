@@ -19,7 +19,7 @@ def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | 
         if isinstance(failed, Failure) and failed.kind is Kind.UNCLEAR:
             outcomes = {link.outcome for link in links if link.name == name}
             if outcomes and outcomes.issubset(BLOCKED):
-                settled[name] = f"{failed.problem}, and the other nodes cannot reach it either"
+                settled[name] = failed.problem + ", and the other nodes cannot reach it either"
     return settled
 
 

@@ -10,14 +10,17 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.cli.commands import dashboards
 from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
 from etcd_component.ssh import client, forwarding, launcher, route, sharing
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import Kind, kind_of
-from etcd_component.status.collect import nodes, relay
-from tests.integration.ssh.test_launcher import configure, folder, login, public, server, step
+from etcd_component.state.clusters import DeployedMonitor
+from etcd_component.status.collect import journal, nodes, relay
+from tests.integration.ssh.openssh import configure, folder, login, public, server, step
 from tests.ports import free_port
 from tests.waiting import NEVER
 
@@ -52,7 +55,6 @@ def test_failures_are_told_apart(configure, login, server, configuration, kind, 
     ports = {"port": server.port, "closed": free_port()}
     configure(configuration.format(**ports))
     reason = nodes.login_failure(login, NEVER)
-    print("REASON", reason)
     assert words.format(**ports) in reason
     assert kind_of(reason) is kind
 
@@ -206,3 +208,26 @@ def test_only_our_port_is_forwarded(configure, login, server, tmp_path):
             socket.create_connection(("127.0.0.1", personal), NEVER)
         assert process.poll() is None
     assert process.poll() is not None
+
+
+@pytest.mark.parametrize(
+    ("configuration", "words"),
+    [("User nobody", "ssh-copy-id"), ("Port {closed}", "node port {closed} is open to this")],
+)
+def test_the_dashboards_explain_a_failed_login(configure, login, configuration, words):
+    closed = free_port()
+    configure(configuration.format(closed=closed))
+    monitor = DeployedMonitor(login, f"http://127.0.0.1:{closed}", "")
+    with (
+        pytest.raises(ReportedError, match=words.format(closed=closed)),
+        dashboards.forwarded(monitor, free_port(), "own"),
+    ):
+        pass
+
+
+def test_a_follower_ends_with_its_input(configure, login, tmp_path, monkeypatch):
+    monkeypatch.setattr(journal, "_SCRIPT", f"echo {journal._READY}; cat; echo last")
+    monkeypatch.setattr(nodes, "SECONDS", NEVER)
+    lines = []
+    journal.Follower(replace(login, sudo=True), tmp_path, lines.append).close()
+    assert lines == ["last"]

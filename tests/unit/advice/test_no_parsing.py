@@ -31,6 +31,8 @@ NO_MESSAGES = {
     "shared/members/version.py:survey_fault": "etcd's answer",
     "shared/pki/certificates.py:bodies": "PEM",
     "shared/restore/protobuf.py:decode": "bytes",
+    "ssh/failures.py:_of_hop": "OpenSSH's log",
+    "ssh/failures.py:_of_launcher": "OpenSSH's log",
     "ssh/failures.py:of_login": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
     "status/collect/nodes.py:_no_python": "the shell's error",

@@ -24,7 +24,7 @@ def advised(error):
 def test_a_login_of_a_domain_reaches_ssh(user):
     assert KEYS["sshBastion"](f"{user}@gate:2222").user == user
     with client.prepared(Login("node", 22, KEYS["sshUser"](user))) as node:
-        printed, _ = node.start("-G", "node", stdout=subprocess.PIPE).communicate()
+        printed, _ = node.start("", "-G", stdout=subprocess.PIPE).communicate()
     assert f"user {user}" in printed.decode().splitlines()
 
 

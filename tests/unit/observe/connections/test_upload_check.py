@@ -9,6 +9,7 @@ import pytest
 from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
+from etcd_component.model.login import Transport
 from etcd_component.observe.connections import uploads
 from etcd_component.plan.machines import connections
 from etcd_component.plan.observations import UploadTrial
@@ -74,3 +75,11 @@ def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
     monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
     plan = stack_plan_of(EngineRun().previous, monitor=Monitor(cluster(1).instances[0].node))
     assert len(uploads.observed(in_run(plan, is_preview=is_preview))) == count
+
+
+def test_openssh_needs_only_roots_home(monkeypatch):
+    seen = json.dumps({"home": "/root is full", "cure": "", "sftp": "none", "source": ""})
+    monkeypatch.setattr(client, "session", lambda *_: client.SshSession(0, seen, "", "Ahoy"))
+    login = Login("node", 0, "", transport=Transport.OPENSSH)
+    (problem,) = connections.of_upload(uploads.trial(uploads.Upload(login, 1)))
+    assert str(problem).endswith("/root is full. Fix: give root a home on a local disk")

@@ -76,3 +76,19 @@ def test_a_member_behind_a_firewall_is_not_reported(answers, monkeypatch, error)
     answers({"10.10.10.11": error})
     monkeypatch.setattr(relay, "dial", lambda *_: _Socket())
     assert reachability.silent(cluster(3)) == {}
+
+
+@pytest.mark.parametrize(
+    ("seen", "warned"), [("", []), (None, []), ("no route to host", ["etcd-2"])]
+)
+def test_behind_a_persons_proxy_only_the_nodes_count(answers, monkeypatch, seen, warned):
+    answers(dict.fromkeys(("10.10.10.10", "10.10.10.11", "10.10.10.12"), REFUSES))
+    monkeypatch.setattr(reachability, "_is_behind_own_proxy", lambda _: True)
+
+    def obstacle(login, address, _port):
+        if login.host == "10.10.10.11":
+            return None
+        return seen if address == "10.10.10.11" else ""
+
+    monkeypatch.setattr(reachability.signs_of_life, "obstacle", obstacle)
+    assert list(reachability.silent(cluster(3))) == warned
