@@ -10,7 +10,7 @@ needed = $(if $($1),"$$$1",$(error make $@ needs $1=...; `make help` has an exam
 run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
-.PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
+.PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
 	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures checksums
 
 help:
@@ -84,6 +84,9 @@ defrag: ## defragment one member after another, and disarm NOSPACE; COMPACT=1 fi
 	@$(run) $(call option,CLUSTER,--cluster) $(call flag,COMPACT,--compact)
 
 relogin: ## write today's SSH settings into the state, before a key is revoked; connects to no machine
+	@$(run)
+
+switch-transport: ## save the state and convert it to the SSH transport of the stack's settings; no step runs
 	@$(run)
 
 migrate: ## save a state of release 0.1 and convert it; connects to no machine

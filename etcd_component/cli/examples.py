@@ -42,6 +42,7 @@ EXAMPLES: Final = {
     "defrag": Example("etcd-cluster defrag prod", "defrag"),
     "relogin": Example(
         "etcd-cluster relogin prod --ssh-user ops --ssh-key ~/.ssh/ops", "state/ssh-logins"),
+    "switch-transport": Example("etcd-cluster switch-transport prod", "state/ssh-logins"),
     "migrate": Example("etcd-cluster migrate prod", "upgrading"),
     "recover": Example("etcd-cluster recover prod", "state/locks"),
     "removal": Example("etcd-cluster removal prod", "destroy"),

@@ -168,15 +168,21 @@ class Stack:
         login, bastion = recorded, recorded.bastion
         if self.ssh_user and self.ssh_user != recorded.user:
             login = replace(login, user=self.ssh_user, sudo=self.ssh_user != DEFAULT_USER)
-            if bastion and bastion.user == recorded.user:
+            if bastion and recorded.user and bastion.user == recorded.user:
                 bastion = replace(bastion, user=self.ssh_user)
         if self.ssh_key:
             login = self._with_key(login, self.ssh_key)
-            if bastion and bastion.private_key == recorded.private_key:
+            key = recorded.private_key, recorded.key_file
+            if bastion and (bastion.private_key, bastion.key_file) == key:
                 bastion = self._with_key(bastion, self.ssh_key)
         return replace(login, bastion=bastion)
 
     def _with_key(self, login: Login, file: str) -> Login:
+        if login.uses_openssh:
+            path = Path(file).expanduser().absolute()
+            if file != AGENT and not path.is_file():
+                raise ReportedError(f"--ssh-key: {path} is not a file; correct the path")
+            return replace(login, key_file="" if file == AGENT else str(path))
         if file == AGENT:
             return replace(login, private_key=None, private_key_passphrase=None, agent=True)
         agent, passphrase = os.environ.get(AGENT_VARIABLE), self._get("sshPrivateKeyPassphrase")

@@ -9,6 +9,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
 from etcd_component.model.etcd_keys import etcd_key
+from etcd_component.model.login import Transport
 from etcd_component.model.node import Node, is_ip_address
 from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
@@ -128,6 +129,11 @@ class Cluster:
     def present(self) -> tuple[Instance, ...]:
         """The instances that are not lost."""
         return tuple(instance for instance in self.instances if not instance.lost)
+
+    @property
+    def transport(self) -> Transport:
+        """The transport of all its steps. A lost instance has no login that could say so."""
+        return next((each.node.login.transport for each in self.present), Transport.BUILTIN)
 
     @property
     def voters(self) -> tuple[Instance, ...]:

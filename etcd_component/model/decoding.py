@@ -1,6 +1,7 @@
 """Dataclasses from the JSON that this program has made of them."""
 
 from dataclasses import is_dataclass
+from enum import Enum
 from types import UnionType
 from typing import Any, TypeVar, get_args, get_origin, get_type_hints
 
@@ -21,4 +22,6 @@ def _value(hint: Any, value: Any) -> Any:
         return tuple(_value(arguments[0], item) for item in value)
     if origin is dict:
         return {key: _value(arguments[1], item) for key, item in value.items()}
+    if isinstance(hint, type) and issubclass(hint, Enum):
+        return hint(value)
     return from_json(hint, value) if isinstance(hint, type) and is_dataclass(hint) else value

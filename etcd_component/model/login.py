@@ -9,6 +9,10 @@ OWN_PORT: Final = 0
 """With `Transport.OPENSSH`, these leave the user and the port to each person's configuration."""
 AUTHORITY: Final = "@cert-authority "
 """How a pinned `host_key` begins if it is the key of a host CA."""
+DIAL_SECONDS: Final = 2
+DIAL_ATTEMPTS: Final = 10
+"""The limits of `Transport.BUILTIN`, which retries with a growing delay: a booting machine has 11
+seconds to open its SSH port, and one that does not answer delays a run by some 30."""
 
 
 class Transport(StrEnum):

@@ -3,7 +3,7 @@
 import ipaddress
 from dataclasses import dataclass, replace
 
-from etcd_component.model.login import Login
+from etcd_component.model.login import Login, Transport
 
 
 def is_ip_address(address: str) -> bool:
@@ -56,6 +56,10 @@ class Node:
     def shares_machine_with(self, other: "Node") -> bool:
         """Whether both are the same machine: equal address, or equal SSH host and port."""
         return any(key in other.machine_keys for key in self.machine_keys)
+
+    def with_transport(self, transport: Transport) -> "Node":
+        """Return a lost machine with the transport that its frozen steps must keep."""
+        return replace(self, login=replace(self.login, transport=transport))
 
     def with_obstacle(self, problem: str, fix: str) -> "Node":
         """Return the machine with a login that refuses to connect, for this reason."""

@@ -5,8 +5,9 @@ last update.
 """
 
 import ipaddress
+import re
 from collections.abc import Iterable
-from typing import Final, Literal, Protocol
+from typing import Final, Literal, Protocol, get_args
 
 Step = Literal[
     "adopted",
@@ -88,6 +89,22 @@ def owner_of(name: str, step: Step) -> str:
     """The inverse of `of_step`; empty if `name` is no such step."""
     owner = name.removesuffix(f"-{step}")
     return "" if owner == name else owner
+
+
+def is_step_of(cluster: str, name: str) -> bool:
+    """Return whether a cluster may have a step of that name, for itself or for an instance."""
+    rest = name.removeprefix(f"{cluster}-")
+    return rest != name and bool(re.fullmatch(r"\d+-[a-z-]+|access|declared|(role|user)-.+", rest))
+
+
+def is_step_of_monitor(name: str) -> bool:
+    """Return whether the monitor may have a step of that name."""
+    return name.startswith(f"{MONITOR}-") and any(owner_of(name, each) for each in get_args(Step))
+
+
+def transport(component: str) -> str:
+    """Return the name of the component that records the format of steps which use OpenSSH."""
+    return f"{component}-transport"
 
 
 def monitor_on(address: str) -> str:

@@ -14,6 +14,7 @@ MONITOR: Final = "etcd-component:index:Monitor"
 PKI: Final = "etcd-component:index:Pki"
 SAFEGUARD: Final = "etcd-component:index:Safeguard"
 SERVERS: Final = "etcd-component:index:Servers"
+TRANSPORT: Final = "etcd-component:index:Transport"
 
 COMMAND_PLUGIN: Final = "command:"
 PLUGINS: Final = (COMMAND_PLUGIN, "tls:")

@@ -1,4 +1,4 @@
-"""The format in which the state has the servers of clients. It holds private keys."""
+"""The format in which the state has the servers of clients. It may hold private keys."""
 
 import json
 from collections.abc import Mapping
@@ -9,7 +9,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model.decoding import from_json
 from etcd_component.model.delivery import Delivery
-from etcd_component.model.login import Login
+from etcd_component.model.login import Login, Transport
 from etcd_component.model.node import Node
 
 OUTPUT: Final = "deliveries"
@@ -18,6 +18,12 @@ _LEFT_OUT: Final = frozenset(
     {"alternatives", "known_in", "known_as", "known_machines", "resource_ids"}
 )
 """The fields that describe one run, or the machine that it ran on."""
+_ONLY_OF_OPENSSH: Final = frozenset({"transport", "key_file", "principal"})
+_WITHOUT_PATHS: Final = (
+    "the last update had no login there",
+    "run `pulumi up`, which says why, and correct that",
+)
+"""The stored form of an obstacle that names a file, which may be one person's."""
 
 
 def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
@@ -25,11 +31,15 @@ def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) 
 
     def recorded(server: Node) -> Node:
         obstacle = tuple(str(render(each, terms)) for each in server.login.obstacle)
+        if server.login.uses_openssh and any("/" in each for each in obstacle):
+            obstacle = _WITHOUT_PATHS
         login = replace(_keyless(server.login), obstacle=obstacle) if obstacle else server.login
         return replace(server, login=login)
 
     def lasting(fields: list[tuple[str, object]]) -> dict[str, object]:
-        return {name: value for name, value in fields if name not in _LEFT_OUT}
+        is_builtin = dict(fields).get("transport") is Transport.BUILTIN
+        left_out = _LEFT_OUT | _ONLY_OF_OPENSSH if is_builtin else _LEFT_OUT
+        return {name: value for name, value in fields if name not in left_out}
 
     return json.dumps(
         {

@@ -21,6 +21,7 @@ from etcd_component.plan.engine import (
     retain_option,
     review_scope,
     saved_plan,
+    transport_switch,
 )
 from etcd_component.plan.machines import (
     connections,
@@ -96,6 +97,7 @@ def _each_cluster(check: Callable[[ClusterPlan], Iterable[Problem]]) -> Check:
 CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     CheckStage.REPLACEMENT: [replace_option.unsafe],
     CheckStage.PRECONDITION: [
+        transport_switch.unconverted,
         _each_cluster(adoption_refusals.ruled_out),
         erased_members.lost_credentials,
         _each_cluster(cert_logins.ordinary_ca),

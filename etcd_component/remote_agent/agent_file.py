@@ -10,6 +10,8 @@ from pathlib import Path
 
 PACKAGES = ("advice", "agent", "etcd_api", "shared")
 _DIRECTORY = Path(".etcd-node")
+PATH = str(_DIRECTORY / "agent")
+"""Where `put` writes the archive."""
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 """The earliest date of a zip archive."""
 
@@ -70,7 +72,7 @@ def put() -> str:
     """
     _DIRECTORY.mkdir(exist_ok=True)
     _replace(_DIRECTORY / ".gitignore", b"*\n")
-    return str(_replace(_DIRECTORY / "agent", agent()))
+    return str(_replace(Path(PATH), agent()))
 
 
 def _replace(path: Path, content: bytes) -> Path:

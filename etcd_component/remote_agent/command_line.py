@@ -60,6 +60,16 @@ A Python that was built for old systems, such as conda's, has no `memfd_create`.
 """
 
 
+# Steps record it, so a change uploads every file again. The agent's pattern for its own files does
+# not match the temporary one.
+_RECEIVE = (
+    'umask 077; d=$(dirname "$1") && mkdir -p "$d" && t=$(mktemp "$d/.upload-XXXXXX") || exit;'
+    ' cat >"$t" && [ "$(sha256sum <"$t")" = "$2  -" ] && mv -fT "$t" "$1" && exit;'
+    ' rm -f "$t"; echo "$PWD/$1 did not arrive whole; check the free space there, and that the'
+    ' local file does not change, and update again" >&2; exit 1'
+)
+
+
 def quoted(word: str) -> str:
     """Quote a word for sh, bash, zsh, fish and tcsh.
 
@@ -104,6 +114,11 @@ def without_sudo(line: str) -> str:
 def with_sudo(line: str, *, sudo: bool) -> str:
     """The command line with a leading sudo if `sudo`, else without."""
     return " ".join([*as_root(sudo=sudo), without_sudo(line)])
+
+
+def receive(path: str, sha256: str, *, sudo: bool) -> str:
+    """Return the command line that stores its input at `path` if that has the given SHA-256."""
+    return command_line([*as_root(sudo=sudo), "sh", "-c", _RECEIVE, "sh"], [path, sha256])
 
 
 def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:

@@ -260,6 +260,25 @@ def wait_for(last: Sequence[pulumi.Resource]) -> None:
     pulumi.run(wait)
 
 
+def with_saved_outputs(
+    component: pulumi.ComponentResource, outputs: Mapping[str, str]
+) -> pulumi.Output[list[pulumi.Resource]]:
+    """Register a component's outputs; return a dependency on it that waits until they are saved.
+
+    `register_outputs` cannot be awaited, and the SDK drops a dependency on a childless component.
+    """
+    monitor: Any = settings.get_monitor()
+
+    async def saved() -> list[pulumi.Resource]:
+        urn = await component.urn.future() or ""
+        request = resource_pb2.RegisterResourceOutputsRequest(urn=urn)
+        request.outputs.update(outputs)
+        await asyncio.to_thread(monitor.RegisterResourceOutputs, request)
+        return [pulumi.resource.DependencyResource(urn)]
+
+    return pulumi.Output.from_input(saved())
+
+
 def by_urn(resources: Sequence[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
     """Dependencies on custom resources, as links of a chain that may be long.
 

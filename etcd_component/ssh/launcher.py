@@ -12,6 +12,7 @@ the same for every person, so later releases must go on reading it.
 | `name` | what a host certificate must name |
 | `via`, `via_port`, ... | the same for the stack's bastion; the person's proxy, if any |
 | `upload` | the link in `own_directory()` to the file that is sent; standard input |
+| `target` | that file's path on the machine, which only the state's reader uses |
 
 | only for our own commands | value |
 |---|---|
@@ -37,6 +38,10 @@ from etcd_component.ssh.errors import InspectionError
 
 NAME: Final = "etcd-ssh"
 """The launcher's `$0`, which marks a step in the state, and begins its own messages."""
+SCRIPT_INDEX: Final = 2
+"""The place of the launcher's text in an `interpreter`."""
+NO_FILE: Final = "0" * 64
+"""As `upload`, the SHA-256 of no file."""
 _BASTION: Final = "via"
 _FIRST_ARGUMENT: Final = 4
 
@@ -52,9 +57,9 @@ def script() -> str:
 def interpreter(login: Login, **more: str) -> list[str]:
     """Return the program that runs its next argument on the machine, with further arguments."""
     values = dict(_words(login, "host", ""))
-    if login.bastion:
-        values |= _words(login.bastion, _BASTION, f"{_BASTION}_")
-    words = [f"{name}={value}" for name, value in values.items() if value]
+    # Empty words stay, because a saved plan fixes their number before it knows the login.
+    values |= _words(login.bastion or Login("", OWN_PORT, OWN_USER), _BASTION, f"{_BASTION}_")
+    words = [f"{name}={value}" for name, value in values.items()]
     return ["/bin/sh", "-c", script(), NAME, *words, *(f"{k}={v}" for k, v in more.items())]
 
 
@@ -95,7 +100,8 @@ def arguments(program: Sequence[str]) -> Mapping[str, str] | None:
     """Return the arguments of an `interpreter` of any release; None if it is no launcher."""
     if tuple(program[_FIRST_ARGUMENT - 1 : _FIRST_ARGUMENT]) != (NAME,):
         return None
-    return dict(word.partition("=")[::2] for word in program[_FIRST_ARGUMENT:])
+    pairs = (word.partition("=")[::2] for word in program[_FIRST_ARGUMENT:])
+    return {name: value for name, value in pairs if value}
 
 
 def login_of(values: Mapping[str, str], *, sudo: bool) -> Login:

@@ -6,9 +6,8 @@ from itertools import filterfalse
 from typing import Any
 
 from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
-from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.state import backend, formats, steps
-from etcd_component.state.former_inputs import SCRIPTS
+from etcd_component.state.steps import SCRIPTS
 from etcd_component.state.values import as_secret, is_revealed, revealed
 
 _Resource = Mapping[str, Any]
@@ -39,7 +38,8 @@ def rewrite_logins(
 ) -> tuple[int, list[str]]:
     """Replace the logins in a deployment, whose secrets must be plain text.
 
-    Returns the number of changed Commands, and the hosts that have no current login.
+    Returns the number of changed Commands, and the hosts that have no current login. A login of
+    another transport replaces none.
     """
     commands, unknown = 0, set()
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
@@ -54,10 +54,13 @@ def rewrite_logins(
         login = current(before)
         if login is None:
             unknown.add(before.host)
+        elif login.transport is not before.transport:
+            continue
         elif login != before and not login.lacks_host_key:  # Only an update pins a new key.
             commands += 1
             for properties in (inputs, resource.get("outputs") or {}):
-                _replace_login(properties, login)
+                steps.write_login(properties, login)
+                steps.write_sudo(properties, sudo=login.sudo)
     return commands, sorted(unknown)
 
 
@@ -69,7 +72,9 @@ def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, in
 
     def pinned(hop: Login) -> Login:
         key = hop.host_key and keys.get((hop.host, hop.port), hop.host_key)
-        return replace(hop, host_key=key, bastion=pinned(hop.bastion) if hop.bastion else None)
+        principal = hop.principal if key == hop.host_key else ""
+        bastion = pinned(hop.bastion) if hop.bastion else None
+        return replace(hop, host_key=key, principal=principal, bastion=bastion)
 
     has_changed = bool(rewrite_servers(deployment, pinned))
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
@@ -115,16 +120,6 @@ def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Lo
             after = {name: each.with_each_server(rewritten) for name, each in before.items()}
             outputs[stored_servers.OUTPUT] = as_secret(stored_servers.encoded(after))
     return changed
-
-
-def _replace_login(properties: dict[str, Any], login: Login) -> None:
-    steps.write_login(properties, login)
-    for name in SCRIPTS:
-        text = properties.get(name)
-        if isinstance(text, str):
-            properties[name] = with_sudo(text, sudo=login.sudo)
-        elif is_revealed(text):
-            properties[name] = as_secret(with_sudo(revealed(text), sudo=login.sudo))
 
 
 def skip_uninstalls(stack: str, urns: Collection[str]) -> None:

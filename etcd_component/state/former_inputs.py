@@ -5,13 +5,12 @@ They tell whether Pulumi would run a step again. What a step has done is in `sta
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any
 
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.state import steps
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
-
-SCRIPTS: Final = ("create", "update", "delete")
+from etcd_component.state.steps import SCRIPTS
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +24,7 @@ class CommandInputs:
     stdout: str
     stdin: str | None = field(repr=False)
     login: Login | None = field(repr=False)
+    launcher: str = field(default="", repr=False)
 
     @property
     def is_deferred(self) -> bool:
@@ -40,6 +40,7 @@ class UploadInputs:
     sha256: str
     triggers: Sequence[Any]
     login: Login | None = field(repr=False)
+    launcher: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,15 +74,16 @@ def read(state: LastUpdate) -> FormerInputs:
 
 def _command(command: RecordedCommand) -> CommandInputs:
     create, update, delete = map(command.text, SCRIPTS)
-    logging = command.inputs.get("logging")
+    logging, launcher = command.inputs.get("logging"), steps.launcher_text(command.inputs)
     return CommandInputs(
-        create, update, delete, logging, command.stdout, command.stdin, command.login
+        create, update, delete, logging, command.stdout, command.stdin, command.login, launcher
     )
 
 
 def _upload(copy: RecordedCommand) -> UploadInputs:
     path, sha256 = steps.uploaded_file(copy.inputs)
-    return UploadInputs(path, sha256, copy.inputs.get("triggers") or (), copy.login)
+    triggers, launcher = copy.inputs.get("triggers") or (), steps.launcher_text(copy.inputs)
+    return UploadInputs(path, sha256, triggers, copy.login, launcher)
 
 
 def _reading(state: LastUpdate, name: str) -> tuple[int, str]:

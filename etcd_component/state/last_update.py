@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from etcd_component.model import resource_names, resource_types
-from etcd_component.model.login import KnownMachine
+from etcd_component.model.login import KnownMachine, Transport
 from etcd_component.model.resource_names import Service, Step
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.protocol.sections import sections
@@ -26,7 +26,7 @@ from etcd_component.state.values import is_revealed, is_secret, json_object, rev
 class RecordedCommand:
     """A step in the state: a Command, or a copied file.
 
-    `inputs` are without secrets: the connection always is one, standard input often. Standard
+    `inputs` are without secrets: a built-in login always is one, standard input often. Standard
     output has none, because the agent prints no secret.
     """
 
@@ -107,6 +107,8 @@ class LastUpdate:
     """All resources as an export has them, secrets included, by type and logical name."""
     order: tuple[str, ...] = ()
     """The URNs as the engine has written them; empty for a program that gets no export."""
+    transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
+    """Those of the steps, by cluster; the monitor's are under the empty name."""
 
     def step(self, instance: str, step: Step | Service) -> RecordedCommand | None:
         """The Command for a step of an instance; None if there is none."""
@@ -261,6 +263,10 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     by_name = {(each["type"], resource_names.of_urn(each["urn"])): each for each in resources}
     known = steps.known_machines(resources)
 
+    transports: dict[str, set[Transport]] = {}
+    for component, step in steps.by_component(resources):
+        transports.setdefault(component, set()).add(steps.transport_of(step))
+
     def of_kind(kind: StepKind) -> dict[str, RecordedCommand]:
         found = (_command(each, known) for each in resources if steps.kind_of(each) is kind)
         return {each.name: each for each in found}
@@ -276,6 +282,7 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
         resources=tuple(map(_resource, resources)),
         exported=by_name,
         order=tuple(each["urn"] for each in resources),
+        transports={name: frozenset(each) for name, each in transports.items()},
     )
 
 

@@ -3,21 +3,28 @@
 `resources/engine/transport.py` registers what is read here.
 """
 
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
+from pathlib import PurePosixPath
 from typing import Any, Final
 
 from etcd_component.model import resource_names, resource_types
-from etcd_component.model.login import KnownMachine
-from etcd_component.ssh import DEFAULT_PORT, Login
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine, Transport
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import receive, with_sudo
+from etcd_component.ssh import DEFAULT_PORT, Login, launcher
+from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
 
 REMOTE_COMMAND: Final = "command:remote:Command"
 _REMOTE_COPY: Final = "command:remote:CopyToRemote"
-_CONNECTION_LIMITS: Final = ("dialErrorLimit", "perDialTimeout")
+_LIMITS: Final = {"dialErrorLimit": DIAL_ATTEMPTS, "perDialTimeout": DIAL_SECONDS}
+_BY_INPUT: Final = "propertyDependencies"
+_HIDDEN: Final = f"interpreter[{launcher.SCRIPT_INDEX}]"
 
-LOGIN_INPUTS: Final = ("connection",)
+SCRIPTS: Final = ("create", "update", "delete")
+LOGIN_INPUTS: Final = ("connection", "interpreter")
 """The inputs that change with a step's login, apart from sudo in its scripts."""
 
 
@@ -33,38 +40,82 @@ _KINDS: Final = {REMOTE_COMMAND: StepKind.COMMAND, _REMOTE_COPY: StepKind.UPLOAD
 
 def kind_of(resource: Mapping[str, Any]) -> StepKind | None:
     """Return the kind of an exported resource, which has `type` and `inputs`; None for no step."""
-    return _KINDS.get(resource["type"])
+    if resource["type"] != resource_types.LOCAL_COMMAND:
+        return _KINDS.get(resource["type"])
+    if (arguments := _arguments(resource.get("inputs") or {})) is None:
+        return None
+    return StepKind.UPLOAD if "upload" in arguments else StepKind.COMMAND
+
+
+def transport_of(step: Mapping[str, Any]) -> Transport:
+    """Return the transport of an exported step, whose secrets may be encrypted."""
+    return Transport.BUILTIN if step["type"] in _KINDS else Transport.OPENSSH
+
+
+def by_component(
+    resources: Sequence[Mapping[str, Any]],
+) -> Iterator[tuple[str, Mapping[str, Any]]]:
+    """Yield each step after the name of its cluster, which is empty for the monitor.
+
+    A program may give our components further children, so the name of a step counts too.
+    """
+    components = (each for each in resources if each["type"] == resource_types.CLUSTER)
+    clusters = sorted((resource_names.of_urn(each["urn"]) for each in components), reverse=True)
+    for step in filter(kind_of, resources):
+        urn, name = step["urn"], resource_names.of_urn(step["urn"])
+        if resource_types.is_within(urn, resource_types.MONITOR):
+            if resource_names.is_step_of_monitor(name):
+                yield "", step
+        elif resource_types.PACKAGE in urn:
+            owners = (each for each in clusters if resource_names.is_step_of(each, name))
+            if cluster := next(owners, ""):
+                yield cluster, step
 
 
 def is_step(urn: str) -> bool:
     """Return whether a resource is a step, for an event of the engine that has only its URN."""
-    return resource_types.of_urn(urn) in _KINDS
+    kind = resource_types.of_urn(urn)
+    if kind != resource_types.LOCAL_COMMAND:
+        return kind in _KINDS
+    is_clock = urn.endswith(resource_names.clock("")) and not re.search("-(role|user)-", urn)
+    return not (is_clock or resource_types.is_within(urn, resource_types.CLIENT))
 
 
 def keys_of_command(name: str) -> list[tuple[str, str]]:
     """Return each pair of type and name under which a saved plan may list a step with scripts."""
-    return [(REMOTE_COMMAND, name)]
+    return [(REMOTE_COMMAND, name), (resource_types.LOCAL_COMMAND, name)]
 
 
 def uploaded_file(inputs: Mapping[str, Any]) -> tuple[str, str]:
     """Return the path on the machine and the SHA-256 of an upload; each is empty if unknown."""
+    if arguments := _arguments(inputs):
+        return arguments.get("target", ""), arguments.get("upload", "")
     path, source = inputs.get("remotePath"), inputs.get("source")
     sha256 = source.get("hash", "") if isinstance(source, Mapping) else ""
     return path if isinstance(path, str) else "", sha256
+
+
+def launcher_text(inputs: Mapping[str, Any]) -> str:
+    """Return the launcher that a step has recorded; empty for the built-in transport."""
+    return revealed(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
 
 
 def readable_login(
     public: Mapping[str, Any], secrets: Mapping[str, Any], known: tuple[KnownMachine, ...]
 ) -> Login | None:
     """Return the login in a step's public and decrypted inputs; None if it is still encrypted."""
-    return login_of({**public, **secrets}, known) if _is_readable(secrets) else None
+    inputs = {**public, **secrets}
+    return login_of(inputs, known) if _is_readable(secrets) or _arguments(inputs) else None
 
 
 def login_of(inputs: Mapping[str, Any], known: tuple[KnownMachine, ...] = ()) -> Login:
     """Return the login of a step, whose `inputs` must have secrets in plain text."""
-    script = str(inputs.get("delete") or inputs.get("create") or inputs.get("update") or "")
-    login = _login(revealed(inputs["connection"]), sudo=script.startswith("sudo"))
-    return replace(login, known_machines=known)
+    script = revealed(inputs.get("delete") or inputs.get("create") or inputs.get("update"))
+    sudo = str(script).startswith("sudo")
+    if arguments := _arguments(inputs):
+        login = launcher.login_of(arguments, sudo=sudo)
+        return replace(login, is_personal=False, known_machines=known)
+    return replace(_login(revealed(inputs["connection"]), sudo=sudo), known_machines=known)
 
 
 def known_machines(resources: Iterable[Mapping[str, Any]]) -> tuple[KnownMachine, ...]:
@@ -83,19 +134,105 @@ def known_machines(resources: Iterable[Mapping[str, Any]]) -> tuple[KnownMachine
 def properties_with_login(resource: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return the inputs and the outputs of an exported step, as far as they hold its login."""
     sides = (resource.get("inputs") or {}, resource.get("outputs") or {})
-    return [each for each in sides if "connection" in each] if kind_of(resource) else []
+    return [each for each in sides if each.keys() & {*LOGIN_INPUTS}] if kind_of(resource) else []
 
 
 def write_login(properties: dict[str, Any], login: Login) -> None:
     """Replace the login in a step's inputs or outputs, whose secrets must be plain text.
 
-    The scripts stay as they are, and with them the use of sudo.
+    The login has the step's transport. The scripts stay as they are, and with them the use of sudo.
     """
-    properties["connection"] = as_secret(_connection(revealed(properties["connection"]), login))
+    if arguments := _arguments(properties):
+        upload = {name: arguments.get(name, "") for name in ("upload", "target")}
+        program = launcher.interpreter(login, **upload if upload["upload"] else {})
+        program[launcher.SCRIPT_INDEX] = launcher_text(properties)
+        properties["interpreter"] = program
+    else:
+        before = revealed(properties["connection"])
+        properties["connection"] = as_secret(_connection(before, login))
+
+
+def write_sudo(properties: dict[str, Any], *, sudo: bool) -> None:
+    """Add sudo to the scripts in a step's inputs or outputs, or remove it."""
+    for name in SCRIPTS:
+        text = properties.get(name)
+        if isinstance(text, str):
+            properties[name] = with_sudo(text, sudo=sudo)
+        elif is_revealed(text):
+            properties[name] = as_secret(with_sudo(revealed(text), sudo=sudo))
+
+
+def converted(step: Mapping[str, Any], login: Login, sha256: str = "") -> dict[str, Any]:
+    """Return an exported step as the other transport would have recorded it, with its old URN.
+
+    `login` has that transport. For an upload, `sha256` replaces the hash of its file. The plugin
+    compares inputs, deletes by outputs, and refuses unknown or missing keys, so both are converted.
+    """
+    is_upload = kind_of(step) is StepKind.UPLOAD
+    if is_upload:
+        inputs = _upload(step, login, sha256)
+        outputs = dict(inputs)
+    else:
+        inputs, outputs = (_command(step.get(side) or {}, login) for side in ("inputs", "outputs"))
+    if login.uses_openssh or not is_upload:
+        outputs = {"stdout": "", "stderr": "", **outputs}
+    builtin = _REMOTE_COPY if is_upload else REMOTE_COMMAND
+    kind = resource_types.LOCAL_COMMAND if login.uses_openssh else builtin
+    result = {**step, "type": kind, "inputs": inputs, "outputs": outputs}
+    return _with_options(result, openssh=login.uses_openssh)
+
+
+def _command(properties: Mapping[str, Any], login: Login) -> dict[str, Any]:
+    result = {name: value for name, value in properties.items() if name not in LOGIN_INPUTS}
+    write_sudo(result, sudo=login.sudo)
+    if login.uses_openssh:
+        return {**result, "interpreter": launcher.interpreter(login)}
+    return {**result, "connection": as_secret(_connection(_LIMITS, login))}
+
+
+def _upload(step: Mapping[str, Any], login: Login, sha256: str) -> dict[str, Any]:
+    before = step["inputs"]
+    path, recorded = uploaded_file(revealed(before))
+    sha256 = sha256 or recorded or launcher.NO_FILE
+    triggers = {"triggers": before["triggers"]} if "triggers" in before else {}
+    if login.uses_openssh:
+        return {
+            "addPreviousOutputInEnv": False,
+            "create": receive(path, sha256, sudo=login.sudo),
+            "interpreter": launcher.interpreter(login, upload=sha256, target=path),
+            **triggers,
+        }
+    # Pulumi compares assets by their hashes, so the unknown local path of a file does not matter.
+    is_agent = resource_names.owner_of(step["urn"], "agent")
+    source = as_file_asset(agent_file.PATH if is_agent else PurePosixPath(path).name, sha256)
+    connection = as_secret(_connection(_LIMITS, login))
+    return {"connection": connection, "remotePath": path, "source": source, **triggers}
+
+
+def _with_options(step: dict[str, Any], *, openssh: bool) -> dict[str, Any]:
+    """Return a converted step whose options name the inputs of its new type."""
+    former, own = LOGIN_INPUTS if openssh else LOGIN_INPUTS[::-1]
+
+    def names(option: str, without: str) -> list[str]:
+        return [each for each in step.get(option) or () if each != without]
+
+    needs = {own if k == former else k: v for k, v in (step.get(_BY_INPUT) or {}).items()}
+    options = {
+        _BY_INPUT: {name: urns for name, urns in needs.items() if name in step["inputs"]},
+        "ignoreChanges": [own if each == former else each for each in names("ignoreChanges", "")],
+        "additionalSecretOutputs": names("additionalSecretOutputs", former) + [own] * (not openssh),
+        "hideDiff": names("hideDiff", _HIDDEN) + [_HIDDEN] * openssh,
+    }
+    return {name: value for name, value in (step | options).items() if value or name not in options}
+
+
+def _arguments(inputs: Mapping[str, Any]) -> Mapping[str, str] | None:
+    program = revealed(inputs.get("interpreter"))
+    return launcher.arguments(program) if isinstance(program, list) else None
 
 
 def _is_readable(inputs: Mapping[str, Any]) -> bool:
-    return "host" in (revealed(inputs.get("connection")) or ())
+    return bool(_arguments(inputs)) or "host" in (revealed(inputs.get("connection")) or ())
 
 
 def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:
@@ -125,6 +262,6 @@ def _connection(before: Mapping[str, Any], login: Login) -> dict[str, Any]:
         "privateKeyPassword": login.private_key_passphrase
         and as_secret(login.private_key_passphrase),
         "proxy": _connection(before, login.bastion) if login.bastion else None,
-        **{name: before.get(name) for name in _CONNECTION_LIMITS},
+        **{name: before.get(name) for name in _LIMITS},
     }
     return {name: value for name, value in values.items() if value is not None}

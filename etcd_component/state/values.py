@@ -6,6 +6,7 @@ from typing import Any, Final
 
 _SIGNATURE_KEY: Final = "4dabf18193072939515e22adb298388d"
 _SECRET_SIGNATURE: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - of all secrets
+_ASSET_SIGNATURE: Final = "c44067f5952c0a294b673a41bacd8c17"
 
 
 def is_secret(value: Any) -> bool:
@@ -45,6 +46,11 @@ def revealed(value: Any) -> Any:
 def as_secret(value: Any) -> dict[str, Any]:
     """A value as a secret in plain text; `pulumi stack import` encrypts it."""
     return {_SIGNATURE_KEY: _SECRET_SIGNATURE, "plaintext": json.dumps(value)}
+
+
+def as_file_asset(path: str, sha256: str) -> dict[str, str]:
+    """Return a local file as the state records it."""
+    return {_SIGNATURE_KEY: _ASSET_SIGNATURE, "hash": sha256, "path": path}
 
 
 def json_object(text: str) -> Mapping[str, Any]:

@@ -45,7 +45,7 @@ def test_one_module_registers_steps():
         if (names := {each for each in imports(PACKAGE / path) if each.startswith("pulumi_comm")})
     }
     assert users == {
-        "resources/engine/transport.py": {"pulumi_command.remote"},
+        "resources/engine/transport.py": {"pulumi_command.remote", "pulumi_command.local"},
         "resources/engine/clock.py": {"pulumi_command.local"},
         "resources/steps/client_certificates.py": {"pulumi_command.local"},
     }
@@ -60,7 +60,7 @@ def test_one_module_knows_the_types_and_the_login_of_a_step():
 
 
 @pytest.mark.parametrize(
-    "name", ["remotePath", "privateKeyPassword", "dialErrorLimit", "perDialTimeout"]
+    "name", ["remotePath", "privateKeyPassword", "dialErrorLimit", "perDialTimeout", "interpreter"]
 )
 def test_one_module_knows_the_other_inputs_of_the_plugin(name):
     assert with_text(name) == {"state/steps.py"}

@@ -30,7 +30,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.ssh import Login, failures
+from etcd_component.ssh import Login, failures, own_values
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.editing import Uninstall
@@ -98,11 +98,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
         terminal.say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
-        terminal.say(
-            "If the SSH user, key, port or bastion has changed, correct the stack file, or run"
-            f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key. If a machine has a new"
-            " address, run `pulumi up` with that address. Then repeat this."
-        )
+        _say_how_to_log_in(stack, [each.login for each in uninstalls if each.owner in failed])
         _say_what_runs(previous, uninstalls, failed)
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
@@ -119,6 +115,16 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if closing:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
+
+
+def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
+    other = f"run `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key"
+    if all(login.uses_openssh for login in failed):
+        other = "your ~/.ssh/config"
+    terminal.say(
+        f"If the SSH user, key, port or bastion has changed, correct the stack file, or {other}."
+        " If a machine has a new address, run `pulumi up` with that address. Then repeat this."
+    )
 
 
 def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str]]) -> None:
@@ -182,7 +188,7 @@ def _say_what_runs(
 ) -> None:
     """Name the machines that only seem to be down, before the user agrees to skip them."""
     silent = {name for name, (_, reason) in failed.items() if not failures.kind_of(reason)}
-    ports = {each.login.host: each.login.port for each in uninstalls if each.owner in silent}
+    ports = {each.login.host: _port(each.login) for each in uninstalls if each.owner in silent}
     signs = for_each(partial(signs_of_life.of_machine, previous), [*ports])
     for (host, port), sign in zip(ports.items(), signs, strict=True):
         if sign:
@@ -190,6 +196,10 @@ def _say_what_runs(
                 f"The machine {host} runs ({sign}), and would keep its etcd and its data if it were"
                 f" skipped. Fix: {failures.open_port(port)}."
             )
+
+
+def _port(login: Login) -> int:
+    return login.port or own_values.resolved(login)[1]
 
 
 def _say_what_went_away(
@@ -201,7 +211,7 @@ def _say_what_went_away(
     for login, is_gone in zip(machines.values(), gone, strict=True):
         if not is_gone:
             continue
-        mend = f"{failures.open_port(login.port)}. Then run `etcd-cluster destroy {stack}` again"
+        mend = f"{failures.open_port(_port(login))}. Then run `etcd-cluster destroy {stack}` again"
         if sign := signs_of_life.of_machine(previous, login.host):
             terminal.say(
                 f"The machine {login.host} runs ({sign}), but SSH failed during the destroy."

@@ -24,9 +24,8 @@ def run(stack: str, *, new_outputs: bool) -> None:
         state = backend.export_state(stack, any_format=True)
         state["deployment"] = release_0_1.converted(state["deployment"])
         formats.require_known(state["deployment"])
-        terminal.show(
-            f"saved the former state, with its secrets encrypted, in {_save(stack, encrypted)}"
-        )
+        file = save(stack, encrypted, "migration")
+        terminal.show(f"saved the former state, with its secrets encrypted, in {file}")
         backend.import_state(stack, state)
         terminal.show(
             "converted the state; no node was contacted. Next, without an edit: pulumi up"
@@ -38,11 +37,11 @@ def run(stack: str, *, new_outputs: bool) -> None:
         _use_new_outputs(stack)
 
 
-def _save(stack: str, state: Mapping[str, Any]) -> Path:
+def save(stack: str, state: Mapping[str, Any], before: str) -> Path:
     """Write a state to a file that is named after its content, so that it replaces no other."""
     text = json.dumps(state, indent=2)
     digest = hashlib.sha256(text.encode()).hexdigest()[:8]
-    name = f"{StackName.parse(stack).file_stem}-before-migration-{digest}.json"
+    name = f"{StackName.parse(stack).file_stem}-before-{before}-{digest}.json"
     try:
         atomic_write.write_files(Path.cwd(), {name: text})
     except OSError as error:

@@ -7,6 +7,7 @@ update only replaces the login of what it changes anyway, see `rerun_triggers`.
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import cache
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -16,8 +17,10 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Node, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.login import Transport
 from etcd_component.observe.connections import logins
 from etcd_component.observe.connections.changed_host_keys import trusted_keys
+from etcd_component.plan.engine import transport_switch
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, LoginError, trial
 from etcd_component.ssh.failures import Failure, of_other_machine
@@ -38,14 +41,27 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
         if not any(flags.values()):
             return
     source = Stack(stack, **flags)
+    if {*chain.from_iterable(source.previous.transports.values())} == {Transport.OPENSSH}:
+        terminal.show(
+            "relogin is not needed: with the transport openssh, each person logs in by their own"
+            " ~/.ssh/config, and an update writes the stack's SSH settings into every step"
+        )
+        return
     configuration = source.configuration()
+    for cluster in configuration.clusters if configuration else ():
+        if problem := transport_switch.of_component(source.previous, cluster, stack):
+            raise ReportedError(str(problem))
     if not (configuration or source.ssh_user or source.ssh_key):
         raise ReportedError(
             f"the stack {stack} has no inventory, so name the new login: --ssh-key FILE,"
             " --ssh-user NAME, or both"
         )
     deployment = _editable(source)
-    current = _with_former_hosts(configuration, source) if configuration else source.login
+    today = _with_former_hosts(configuration, source) if configuration else source.login
+
+    def current(recorded: Login) -> Login | None:
+        return recorded if recorded.uses_openssh else today(recorded)
+
     for recorded in _recorded(source):
         _require_own_key(recorded, (current(recorded) or recorded).host_key)
     commands, unknown = editing.rewrite_logins(deployment, current)
@@ -65,7 +81,7 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
 def _on_servers(configuration: Configuration | None, source: Stack) -> Callable[[Login], Login]:
     """Return what finds today's login on a client's server. Without one, the recorded one stays."""
     if configuration is None:
-        return lambda recorded: recorded if recorded.obstacle else source.login(recorded)
+        return lambda old: old if old.obstacle or old.uses_openssh else source.login(old)
     today = for_each(trial.settled, _usable(configuration.servers))
     by_place = {(each.host, each.port): each for each in today if not each.has_alternatives}
     return lambda recorded: by_place.get((recorded.host, recorded.port), recorded)
@@ -123,7 +139,8 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
     if editing.replace_host_keys(_editable(source), keys):
         backend.import_state(source.name, source.exported)
     for (host, port), key in keys.items():
-        terminal.show(f"the stack expects the host key {fingerprint(key)} of {host} port {port}")
+        place = f"{host} port {port}" if port else host
+        terminal.show(f"the stack expects the host key {fingerprint(key)} of {place}")
 
 
 def _with_former_hosts(
@@ -155,7 +172,12 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
         return set()  # A destroy needs no valid inventory.
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     state = _recorded(source)
-    successors = for_each(lambda login: logins.successor(login, today, state), [*failed])
+
+    def successor(login: Login) -> Login | None:
+        alike = [each for each in today if each.transport is login.transport]
+        return logins.successor(login, alike, state)
+
+    successors = for_each(successor, [*failed])
     found = {
         old: new
         for old, new in zip(failed, successors, strict=True)

@@ -82,6 +82,8 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
             failed=join("\n", lines),
         )
         return Problem("", text)
+    if all(each.login.uses_openssh for each in outdated):
+        return _of_openssh(lines)
     text = Coded(
         "deletions-need-relogin",
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
@@ -91,3 +93,16 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
     flags = either("", " with --ssh-user or --ssh-key")
     remedy = Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP)
     return Problem("", text, remedy, separator=". Fix: ")
+
+
+def _of_openssh(lines: Sequence[str]) -> Problem:
+    """Return the refusal for steps that have no key in the state, so that `relogin` is no cure."""
+    text = Coded(
+        "no-login-to-delete",
+        "Pulumi deletes with the SSH settings of the last update, which do not work for you, so"
+        " nothing is deleted:\n{failed}",
+        failed=join("\n", lines),
+    )
+    own = by_hand(Action.LOOK, "correct your ~/.ssh/config or your keys")
+    other = "if the stack's settings have changed, update once without the removal first"
+    return Problem("", text, own.otherwise(other), separator="\nFix: ")

@@ -60,7 +60,7 @@ from etcd_component.resources.engine.placeholders import (
     mask_inputs,
     masked,
 )
-from etcd_component.resources.guards import deletion_barrier, urn_check
+from etcd_component.resources.guards import deletion_barrier, transport_guard, urn_check
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import machines
 from etcd_component.resources.review.phases import UpdateReview
@@ -138,6 +138,8 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
         self._has_former_outputs = previous.cluster(name).has_former_outputs
         model: Cluster | None = args if isinstance(args, Cluster) else None
         review = None
+        if model:
+            transport_guard.require_recorded(previous, model)
         if model and name not in self._run.reviewed:
             with sdk.as_run_error():
                 review = UpdateReview(Configuration((model,), ())).perform()
@@ -188,6 +190,7 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
             )
 
         assumed = await inputs.in_thread(loaded)
+        transport_guard.require_recorded(previous, assumed.clusters[0])
         places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
         configuration = await machines.identified(assumed, arguments, places)
         review = await inputs.in_thread(

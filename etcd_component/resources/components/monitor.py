@@ -22,7 +22,7 @@ from etcd_component.resources.components.args import MonitorSettingsArgs
 from etcd_component.resources.components.cluster import EtcdCluster
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.placeholders import leave_secrets_open, mask_inputs
-from etcd_component.resources.guards import urn_check
+from etcd_component.resources.guards import transport_guard, urn_check
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.steps.cluster_resources import ClusterResources
@@ -55,6 +55,8 @@ class Monitor(pulumi.ComponentResource):
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
         self._previous = run.current().previous
+        if isinstance(args.monitor, Model):
+            transport_guard.require_recorded(self._previous, args.monitor)
         run.current().has_prerequisites |= bool(opts and opts.depends_on)
         opts = urn_check.same_place(self._previous, resource_types.MONITOR, name, opts)
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
@@ -86,6 +88,7 @@ class Monitor(pulumi.ComponentResource):
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
             self._sources = arguments.needed_by()
+            transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
         await self.urn.future()
         review = await inputs.in_thread(
             UpdateReview(configuration, words=in_argument_terms).perform
@@ -97,6 +100,7 @@ class Monitor(pulumi.ComponentResource):
 
     def _install(self, name: str, model: Model, clusters: Sequence[ClusterResources]) -> None:
         models = [cluster.model for cluster in clusters]
+        model = transport_guard.as_recorded_if_lost(self._previous, model)
         plan = plan_monitor(self._previous.monitor, model, models, time.time()).declared
         assert plan is not None
         self._values = MonitorResources(self, plan, clusters, self._sources).values

@@ -8,6 +8,7 @@ is registered with an input that is made up, or taken from the state instead of 
   is now reverted may have run it without a record: `logging` changes between two values that mean
   the same. An upload has no such input, so `triggers_of_copy` counts up.
 - It must not run for another person's login: `login_and_scripts` keeps the recorded one.
+- It must not run for another release's launcher: `launcher_text` keeps the recorded one.
 - It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
   recorded one.
 - It must not run until its first change: `deferred` gives its line as `update`, without `create`.
@@ -19,20 +20,19 @@ This module alone asks for the inputs with which resources were last registered.
 whether Pulumi runs a step, never what becomes of a cluster.
 """
 
-import hashlib
-from collections.abc import Container, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any
 
 import pulumi
 
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.remote_agent.command_line import proves, with_sudo, without_sudo
-from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.engine import local_files, ordering, run
 from etcd_component.resources.engine.transport import DEFAULT_LOGGING, KeptLogin, StepCommand
-from etcd_component.ssh import Login
-from etcd_component.state.former_inputs import SCRIPTS, CommandInputs, FormerInputs, UploadInputs
+from etcd_component.ssh import Login, launcher, own_values
+from etcd_component.state.former_inputs import CommandInputs, FormerInputs, UploadInputs
+from etcd_component.state.steps import SCRIPTS
 from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
 
 
@@ -108,10 +108,13 @@ class RerunTriggers:
     """The Commands and uploads that run even if none of their inputs has changed."""
     defer: Container[str] = ()
     """New Commands that have nothing to do until an input changes. Each has only `create`."""
+    has_arguments: bool = False
+    """Whether a program gives the login, which `switch-transport` could not read."""
     _inputs: FormerInputs = field(default_factory=_former, init=False)
+    _keepable: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
 
-    def logging(self, name: str) -> str | None:
-        """Another `logging` than in the state if the Command must run or left no proof.
+    def logging(self, name: str, *, again: bool = False) -> str | None:
+        """Another `logging` than in the state if the Command must run (`again`) or left no proof.
 
         Both values mean the same: one is the default, and the other names it.
         """
@@ -119,7 +122,7 @@ class RerunTriggers:
         if self.lost or before is None or not before.create:
             return None
         is_explicit = bool(before.logging)
-        if name in self.must_run or not proves(before.stdout):
+        if again or name in self.must_run or not proves(before.stdout):
             is_explicit = not is_explicit
         return DEFAULT_LOGGING if is_explicit else None
 
@@ -135,7 +138,39 @@ class RerunTriggers:
     def recorded_login(self, name: str) -> Login | None:
         """The login that the state records for a Command, if it is for this machine."""
         before = self._inputs.commands.get(name)
-        return None if self.lost else interchangeable(before.login if before else None, self.login)
+        return None if self.lost else self._to_keep(before.login if before else None)
+
+    def has_todays_login(self, name: str) -> bool:
+        """Return whether the state has a Command with today's login."""
+        before = self._inputs.commands.get(name)
+        return not self.lost and before is not None and before.login == self.login
+
+    def _to_keep(self, recorded: Login | None) -> Login | None:
+        """Return a recorded login if a step need not run only because today's differs from it.
+
+        `switch-transport` leaves user and port to the person's configuration if that gives the
+        same. The program may name them after all, which for this person changes nothing.
+        """
+        if not self.login.uses_openssh:
+            return interchangeable(recorded, self.login)
+        if recorded is None or recorded == self.login or not self.has_arguments:
+            return None
+        if recorded not in self._keepable:
+            is_same = recorded.host == self.login.host and recorded == own_values.left_open(
+                self.login
+            )
+            self._keepable[recorded] = recorded if is_same else None
+        return self._keepable[recorded]
+
+    def launcher_text(
+        self, name: str, is_unchanged: Callable[[], pulumi.Output[bool]]
+    ) -> pulumi.Output[str] | None:
+        """Return the recorded launcher if a step `is_unchanged`; None if it is today's anyway."""
+        before = self._inputs.commands.get(name) or self._inputs.uploads.get(name)
+        if before is None or before.launcher in {"", launcher.script()}:
+            return None
+        recorded, today = before.launcher, launcher.script()
+        return ordering.awaited(is_unchanged()).apply(lambda stays: recorded if stays else today)
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
@@ -179,10 +214,19 @@ class RerunTriggers:
     def login_of_copy(self, name: str, source: str, path: pulumi.Input[str]) -> KeptLogin | None:
         """The same for a file that is uploaded, which has no scripts."""
         before = self._inputs.uploads.get(name)
-        former = interchangeable(before.login if before else None, self.login)
+        former = self._to_keep(before.login if before else None)
         if before is None or former is None or former == self.login or name in self.must_run:
             return None
         return _keeps_copy(before, source, path), former
+
+    def is_copied(self, name: str, source: str, path: pulumi.Input[str]) -> pulumi.Output[bool]:
+        """Return whether the upload of this file would not run."""
+        before = self._inputs.uploads.get(name)
+        if before is None or name in self.must_run:
+            return pulumi.Output.from_input(False)
+        if before.login != self.login and not self._to_keep(before.login):
+            return pulumi.Output.from_input(False)
+        return _keeps_copy(before, source, path)
 
     def line_unless_idle(
         self, name: str, update: pulumi.Output[str], former: Scripts, stdin: pulumi.Input[str]
@@ -247,7 +291,7 @@ def interchangeable(login: Login | None, today: Login) -> Login | None:
     """
     if login is None or (login.host, login.port) != (today.host, today.port):
         return None
-    if today.lacks_host_key or not today.is_personal:
+    if today.lacks_host_key or not today.is_personal or login.uses_openssh:
         return None
     return login if _same_machine(login.host_key, today.host_key) else None
 
@@ -298,11 +342,6 @@ def _keeps(
 
 
 def _keeps_copy(before: UploadInputs, source: str, path: pulumi.Input[str]) -> pulumi.Output[bool]:
-    """The same for a file that is copied to `path` on a machine. Raises OSError."""
-    same = before.sha256 == _sha256(source)
+    """The same for a file that is copied to `path` on a machine. Raises RunError."""
+    same = before.sha256 == local_files.sha256(source)
     return pulumi.Output.from_input(path).apply(lambda wanted: same and wanted == before.path)
-
-
-def _sha256(path: str) -> str:
-    with Path(path).open("rb") as stream:
-        return hashlib.file_digest(stream, "sha256").hexdigest()

@@ -24,6 +24,7 @@ from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import sdk_check
+from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.resources.guards import failed_steps
 from etcd_component.resources.messages import display
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -59,7 +60,7 @@ class EngineRun:
     comparisons: list[Callable[[], tuple[str, bool]]] = field(default_factory=list, repr=False)
     """Each says at the end what has become of one cluster's scopes, and whether it warns."""
     commands: set[str] = field(default_factory=set)
-    """The names of the remote Commands that were registered."""
+    """The names of the steps with scripts that were registered."""
     will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
     """For each Command of a login, a function that says whether the update runs it."""
     has_prerequisites: bool = False
@@ -82,6 +83,9 @@ class EngineRun:
     """The warnings of nodes that were shown."""
     follows_deletions: bool = False
     """Whether those of deletions will be."""
+    file_hashes: dict[str, str] = field(default_factory=dict)
+    """The SHA-256 of each file that is uploaded, by its local path."""
+    connections: OpenConnections = field(default_factory=OpenConnections, repr=False)
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:
@@ -180,6 +184,14 @@ def can_hook() -> bool:
         return False
     is_package = pulumi.runtime.get_root_resource() is None
     return not (is_package or current().invoked.line.is_on("continue-on-error"))
+
+
+def keeps_connections() -> bool:
+    """Return whether the run keeps its machines' connections. `--target` may need none of them."""
+    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
+        return False
+    line = current().invoked.line
+    return line.is_whole_update or not line.command
 
 
 def stack_name() -> str:

@@ -1,84 +1,124 @@
 """The resources by which a step reaches its machine. No other module knows their types.
 
-`state/steps.py` reads what they leave in the state.
+The built-in transport has the plugin's remote resources. With OpenSSH, a step is a local Command
+whose interpreter is the launcher. `state/steps.py` reads what they leave in the state.
 """
 
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Final, TypeAlias
 
 import pulumi
-from pulumi_command import remote
+from pulumi_command import local, remote
 
+from etcd_component.inventory.arguments.assumptions import PLACEHOLDER
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, Transport
+from etcd_component.remote_agent.command_line import receive
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import placeholders
+from etcd_component.resources.engine import local_files, placeholders
 from etcd_component.resources.messages import display
-from etcd_component.ssh import Login
+from etcd_component.ssh import Login, launcher
+from etcd_component.state import formats
 
-StepCommand: TypeAlias = remote.Command
+StepCommand: TypeAlias = remote.Command | local.Command
 """A step that runs scripts. Callers read its outputs `stdout` and `update`."""
 KeptLogin: TypeAlias = tuple[pulumi.Output[bool], Login]
 """Whether a step keeps its recorded login in place of today's, and that login."""
+Mark: TypeAlias = pulumi.Output[list[pulumi.Resource]]
+"""The resource that all steps of a component depend on, once the state has its format."""
 
 DEFAULT_LOGGING: Final[str] = remote.Logging.STDOUT_AND_STDERR.value
 """The value of `logging` that means the same as none."""
 
-# The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
-# and one that does not answer delays a run by some 30.
-_DIAL_SECONDS = 2
-_DIAL_ATTEMPTS = 10
+_WITHOUT_LAUNCHER: Final = pulumi.ResourceOptions(
+    hide_diffs=[f"interpreter[{launcher.SCRIPT_INDEX}]"]
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """The way of one step to its machine. It keeps recorded parts that alone would run it again."""
+
+    login: Login
+    """Today's."""
+    kept: KeptLogin | None = None
+    launcher: pulumi.Output[str] | None = None
+    """The text of the launcher, if the step may keep that of another release."""
+
+
+def mark(parent: pulumi.Resource, name: str, transport: Transport) -> Mark | None:
+    """Register the format that earlier releases refuse, unless the component's steps are built in.
+
+    The outputs of the component itself are saved only after its steps, which is too late.
+    """
+    if transport is Transport.BUILTIN:
+        return None
+    opts = pulumi.ResourceOptions(parent=parent, protect=False)
+    own = resource_names.transport(name)
+    component = pulumi.ComponentResource(resource_types.TRANSPORT, own, None, opts)
+    return sdk.with_saved_outputs(component, {"format": formats.WITH_OPENSSH})
 
 
 def command(  # noqa: PLR0913 - one for each input of a step
     name: str,
-    login: Login,
+    route: Route,
     *,
-    kept: KeptLogin | None,
     create: pulumi.Input[str] | None,
     update: pulumi.Input[str] | None,
     delete: pulumi.Input[str] | None,
     stdin: pulumi.Input[str] | None,
     triggers: list[str] | None,
-    logging: str | None,
+    logging: pulumi.Input[Any] | None,
     opts: pulumi.ResourceOptions,
 ) -> StepCommand:
-    """Register a step that runs these scripts on the machine of a login."""
+    """Register a step that runs these scripts on a machine."""
+    texts = {"create": create, "update": update, "delete": delete, "stdin": stdin}
+    inputs = {key: placeholders.derived(route.login.host, text) for key, text in texts.items()}
+    inputs |= {"triggers": triggers, "logging": logging}
+    if route.login.uses_openssh:
+        return _local(name, _interpreter(route), opts, **inputs)
+    connection = _either_connection(route)
     return remote.Command(
-        name,
-        connection=_either_connection(login, kept),
-        create=placeholders.derived(login.host, create),
-        update=placeholders.derived(login.host, update),
-        delete=placeholders.derived(login.host, delete),
-        stdin=placeholders.derived(login.host, stdin),
-        triggers=triggers,
-        add_previous_output_in_env=False,
-        logging=remote.Logging(logging) if logging else None,
-        opts=opts,
+        name, connection=connection, add_previous_output_in_env=False, opts=opts, **inputs
     )
 
 
 def upload(
     name: str,
-    login: Login,
+    route: Route,
     *,
-    kept: KeptLogin | None,
     source: str,
     path: pulumi.Input[str],
     triggers: list[int] | None,
     opts: pulumi.ResourceOptions,
 ) -> pulumi.CustomResource:
-    """Register a step that copies the local file `source` to `path` on the machine of a login."""
-    return remote.CopyToRemote(
-        name,
-        connection=_either_connection(login, kept),
-        source=pulumi.FileAsset(source),
-        remote_path=placeholders.derived(login.host, path),
-        triggers=triggers,
-        opts=opts,
-    )
+    """Register a step that copies the local file `source` to `path` on a machine.
+
+    Raises RunError if the launcher cannot be given the file.
+    """
+    today, path = route.login, placeholders.derived(route.login.host, path)
+    if not today.uses_openssh:
+        return remote.CopyToRemote(
+            name,
+            connection=_either_connection(route),
+            source=pulumi.FileAsset(source),
+            remote_path=path,
+            triggers=triggers,
+            opts=opts,
+        )
+    sha256, sudo = local_files.offered(source), _either(route, lambda login: login.sudo)
+    create = pulumi.Output.all(path, sudo).apply(lambda it: receive(it[0], sha256, sudo=it[1]))
+    program = [*_interpreter(route, upload=sha256), pulumi.Output.concat("target=", path)]
+    return _local(name, program, opts, create=create, triggers=triggers)
 
 
-def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> None:
+def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
     """Register an upload that is in the state already, with `opts` that ignore all changes."""
-    remote.CopyToRemote(
+    if login.uses_openssh:
+        return _local(name, _interpreter(Route(login), upload=launcher.NO_FILE, target=""), opts)
+    return remote.CopyToRemote(
         name,
         connection=_connection(login),
         source=pulumi.StringAsset(""),
@@ -87,12 +127,52 @@ def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> None
     )
 
 
-def _either_connection(today: Login, kept: KeptLogin | None) -> Any:
-    connection: pulumi.Input[remote.ConnectionArgs] = _connection(today)
-    if kept:
-        keeps, recorded = kept
-        connection = keeps.apply(lambda stays: _connection(recorded if stays else today))
-    return placeholders.derived(today.host, connection)
+def _local(
+    name: str, program: Sequence[Any], opts: pulumi.ResourceOptions, **inputs: Any
+) -> local.Command:
+    opts = opts.merge(_WITHOUT_LAUNCHER)
+    return local.Command(
+        name, interpreter=program, add_previous_output_in_env=False, opts=opts, **inputs
+    )
+
+
+def _interpreter(route: Route, **more: str) -> list[Any]:
+    """Return a list whose words may be Outputs. The plugin drops one that is unknown as a whole."""
+    today = launcher.interpreter(_with_placeholders(route.login), **more)
+    words: list[Any] = [placeholders.derived(word, word) for word in today]
+    if route.kept:
+        keeps, recorded = route.kept
+        for at, word in enumerate(launcher.interpreter(recorded, **more)):
+            if word != today[at]:
+                words[at] = keeps.apply(partial(_chosen, word, words[at]))
+    first = launcher.SCRIPT_INDEX + 2
+    words[first:] = [placeholders.derived(route.login.host, word) for word in words[first:]]
+    if route.launcher is not None:
+        words[launcher.SCRIPT_INDEX] = route.launcher
+    return words
+
+
+def _chosen(recorded: Any, today: Any, stays: object) -> Any:
+    return recorded if stays else today
+
+
+def _with_placeholders(login: Login) -> Login:
+    bastion = _with_placeholders(login.bastion) if login.bastion else None
+    host_key = PLACEHOLDER if _awaits_host_key(login) else login.host_key
+    return replace(login, host_key=host_key, bastion=bastion)
+
+
+def _either(route: Route, part: Callable[[Login], Any]) -> Any:
+    """Return a part of the recorded login if the step keeps that, else of today's."""
+    today = part(route.login)
+    if route.kept is None:
+        return today
+    keeps, recorded = route.kept
+    return keeps.apply(lambda stays: part(recorded if stays else route.login))
+
+
+def _either_connection(route: Route) -> Any:
+    return placeholders.derived(route.login.host, _either(route, _connection))
 
 
 def _connection(login: Login) -> remote.ConnectionArgs:
@@ -102,24 +182,25 @@ def _connection(login: Login) -> remote.ConnectionArgs:
 
 def _endpoint(login: Login) -> dict[str, Any]:
     """The arguments that a connection and its bastion share."""
+    is_unknown = _awaits_host_key(login)
     return {
         "host": login.host,
         "port": login.port,
         "user": login.user,
         "private_key": _secret(login.private_key),
         "private_key_password": _secret(login.private_key_passphrase),
-        "host_key": _host_key(login),
-        "dial_error_limit": _DIAL_ATTEMPTS,
-        "per_dial_timeout": _DIAL_SECONDS,
+        "host_key": pulumi.Output.from_input(pulumi.UNKNOWN) if is_unknown else login.host_key,
+        "dial_error_limit": DIAL_ATTEMPTS,
+        "per_dial_timeout": DIAL_SECONDS,
     }
 
 
-def _host_key(login: Login) -> pulumi.Input[Any]:
-    """Unknown until a first use has shown it. Raises RunError then in an update."""
+def _awaits_host_key(login: Login) -> bool:
+    """Return whether a first use has yet to show the key. Raises RunError then in an update."""
     if login.host_key or not login.first_use or sdk.is_mocked():
-        return login.host_key
+        return False
     if pulumi.runtime.is_dry_run():
-        return pulumi.Output.from_input(pulumi.UNKNOWN)
+        return True
     raise display.run_error(
         f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
     )

@@ -17,6 +17,7 @@ from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.commands import Machine
+from etcd_component.ssh import DEFAULT_USER
 
 _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
@@ -43,10 +44,14 @@ def claim(
     cannot be packed.
     """
     program = Path(machine.program).name
-    # Another login has another home, and another address is another machine.
-    user = re.sub(r"[^A-Za-z0-9_.-]", "_", machine.login.user)
+    # Another login has another home, and another address is another machine. The launcher runs
+    # every step in root's home.
+    user = DEFAULT_USER if machine.login.uses_openssh else machine.login.user
+    user = re.sub(r"[^A-Za-z0-9_.-]", "_", user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
     agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
+    contact = resource_names.of_step(name, "login")
+    again: pulumi.Output[bool] | None = None
     path_today, recorded_path = f"{prefix}{user}{suffix}", machine.reruns.copied_to(agent)
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
     ignored = more.ignore_changes or []
@@ -63,15 +68,20 @@ def claim(
         # Today's login cannot read the files of the recorded one: either all of it is uploaded
         # again, or nothing.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
-        if machine.reruns.recorded_login(node):
+        if machine.reruns.has_todays_login(contact):
+            # A switch of the transport has written today's login, which has not prepared its home.
+            keeps = ordering.awaited(is_unchanged(recorded))
+            again = keeps.apply(lambda kept: not kept)
+        elif machine.reruns.recorded_login(node):
             keeps = ordering.awaited(is_unchanged(recorded))
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(
-        resource_names.of_step(name, "login"),
+        contact,
         create=ready.apply(lambda _: machine.first_contact()),
         # In another generation the machine may lack the directory.
         stdin=log_in(program) + (f"# {generation[1:]}\n" if generation else ""),
         keep_login=keeps,
+        again=again,
         opts=pulumi.ResourceOptions.merge(options([]), _HIDDEN),
     )
     uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))

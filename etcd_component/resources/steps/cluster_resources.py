@@ -15,7 +15,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.delivery.after_steps import Deliveries
-from etcd_component.resources.engine import clock, ordering, random_values
+from etcd_component.resources.engine import clock, ordering, random_values, transport
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
@@ -65,6 +65,7 @@ class ClusterResources:
         self._child = pulumi.ResourceOptions(parent=parent, protect=False)
         self._protected = pulumi.ResourceOptions(parent=parent, protect=args.settings.safeguard)
         self._done: list[pulumi.Resource] = []
+        self._mark = transport.mark(parent, args.name, args.transport)
 
         clients = self._recall_clients()
         self._context = context = self._create_credentials(clients)
@@ -163,7 +164,7 @@ class ClusterResources:
             ordering.after([self._owner], self._child),
         )
         self.root_password = root.password
-        return ClusterContext(self.plan, pki, self._owner, root, now, self._is_retained)
+        return ClusterContext(self.plan, pki, self._owner, root, now, self._is_retained, self._mark)
 
     def _create_instances(self, sources: Mapping[str, Sources]) -> dict[str, Instance]:
         """Prepare all nodes, and remove the members that would block a join.

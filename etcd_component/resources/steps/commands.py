@@ -5,7 +5,7 @@ standard input. Every script is idempotent, because a Command runs its update wh
 changes, the connection included; see `rerun_triggers`.
 """
 
-from collections.abc import Container, Sequence
+from collections.abc import Callable, Container, Sequence
 from functools import partial
 from typing import Any
 
@@ -18,7 +18,7 @@ from etcd_component.remote_agent.command_line import as_root, command_line, no_p
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import placeholders, rerun_triggers, run, transport
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
-from etcd_component.resources.engine.transport import StepCommand
+from etcd_component.resources.engine.transport import Mark, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
 
 
@@ -34,19 +34,45 @@ class Machine:
         terms: Terms = Terms.INVENTORY,
         must_run: Container[str] = (),
         defer: Container[str] = (),
+        mark: Mark | None = None,
     ) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there. Messages about the machine are in `terms`. See also `RerunTriggers`.
+        the agent there. Messages about the machine are in `terms`. `mark` is that of its
+        component, if that uses OpenSSH. See also `RerunTriggers`.
         """
         self.program = program
         self.lost = lost
         self.terms = terms
         self.login = node.login
         self.address = node.address
-        self.reruns = RerunTriggers(node.login, lost, must_run, defer)
+        self.reruns = RerunTriggers(node.login, lost, must_run, defer, terms is Terms.ARGUMENTS)
         self._sudo = as_root(sudo=node.login.sudo)
+        self._mark = mark
+        self._is_held = mark is not None and not lost and run.keeps_connections()
+        if mark is not None and self._is_held:
+            # The mark waits for what its component depends on, which may set up the login.
+            mark.apply(self._hold)
+
+    def _hold(self, _: object) -> None:
+        run.current().connections.hold(self.login)
+
+    def _in_turn(
+        self, opts: pulumi.ResourceOptions, will_run: Callable[[], pulumi.Output[bool]]
+    ) -> pulumi.ResourceOptions:
+        """Return options that wait for the mark, and for the shared login if the step needs it."""
+        mark = self._mark
+        if mark is None:
+            return opts
+
+        async def marked() -> list[pulumi.Resource]:
+            resources = await mark.future() or []
+            if self._is_held and await will_run().future():
+                await run.current().connections.first_attempt(self.login)
+            return resources
+
+        return opts.merge(pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(marked())))
 
     def derived(self, value: Any) -> Any:
         """An Input that depends on the login or the address, which a preview may have made up."""
@@ -72,7 +98,7 @@ class Machine:
             lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
         )
 
-    def run(
+    def run(  # noqa: PLR0913 - one for each input of a step
         self,
         name: str,
         *,
@@ -82,13 +108,14 @@ class Machine:
         delete: pulumi.Input[str] | None = None,
         stdin: pulumi.Input[str] | None = None,
         keep_login: pulumi.Input[bool] = True,
+        again: pulumi.Output[bool] | None = None,
         machine: str | None = None,
     ) -> StepCommand:
         """Register a Command on this node. Without `update`, `create` runs again on any change.
 
         Without `create` it connects only when it is deleted. If only the login differs from the
-        state, nothing runs, unless `keep_login` is false. With another `machine`, `delete` runs on
-        the former one, and then `create`.
+        state, nothing runs, unless `keep_login` is false. With `again`, it runs without any change.
+        With another `machine`, `delete` runs on the former one, and then `create`.
         """
         scripts = Scripts() if self.lost else Scripts(create, update, delete)
         deferred = None
@@ -107,16 +134,20 @@ class Machine:
         run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks())
+        opts = self._in_turn(opts, will_run)
+        logging: pulumi.Input[Any] = self.reruns.logging(name)
+        if again is not None:
+            logging = again.apply(lambda runs: self.reruns.logging(name, again=runs))
+        is_unchanged = partial(self.reruns.is_unchanged, name, scripts, stdin, ignored)
         command = transport.command(
             name,
-            self.login,
-            kept=kept,
+            Route(self.login, kept, self.reruns.launcher_text(name, is_unchanged)),
             create=scripts.create,
             update=scripts.update,
             delete=scripts.delete,
             stdin=stdin,
             triggers=None if machine is None else [machine],
-            logging=self.reruns.logging(name),
+            logging=logging,
             # A replacement must not run the old `delete` after the new `create`.
             opts=pulumi.ResourceOptions.merge(
                 pulumi.ResourceOptions(delete_before_replace=True), opts
@@ -127,7 +158,14 @@ class Machine:
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
             )
+            if self._is_held:
+                command.stdout.apply(partial(self._hold_after, name))
         return command
+
+    def _hold_after(self, name: str, stdout: str | None) -> None:
+        """Keep the connection that a step has opened, because the machine was booting at first."""
+        if stdout and rerun_triggers.is_new_output(name, stdout):
+            self._hold(None)
 
     def _require_proof(
         self, command: StepCommand, name: str, *, shown: bool, deferred: bool
@@ -140,7 +178,7 @@ class Machine:
 
         def check(stdout: str | None) -> None:
             if not proves(stdout or ""):
-                where = f"{self.login.user}@{self.login.host}"
+                where = "@".join(filter(None, (self.login.user, self.login.host)))
                 error = no_proof(name, where, (stdout or "") if shown else None)
                 raise display.run_error(render(error, self.terms))
 
@@ -156,24 +194,29 @@ class Machine:
     ) -> pulumi.CustomResource:
         """Copy a local file to the node. `path` should contain the node's address.
 
-        The provider does not copy again when only the connection changes.
+        The built-in transport does not copy again when only the connection changes.
         """
+        if self.lost and self.login.uses_openssh:
+            return self.freeze_copy(name, opts)
         if triggers := self.reruns.triggers_of_copy(name):
             # The SDK replaces the resource for a changed element, but not for the first one.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
+        is_copied = partial(self.reruns.is_copied, name, source, path)
+        opts = self._in_turn(opts, lambda: is_copied().apply(lambda stays: not stays))
+        kept = self.reruns.login_of_copy(name, source, path)
         return transport.upload(
             name,
-            self.login,
-            kept=self.reruns.login_of_copy(name, source, path),
+            Route(self.login, kept, self.reruns.launcher_text(name, is_copied)),
             source=source,
             path=path,
             triggers=triggers,
             opts=opts.merge(lost_connections.explained(name, self.address, self.login.port)),
         )
 
-    def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> None:
+    def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
         """Register a copy that is in the state already, with `opts` that ignore all changes."""
-        transport.frozen_upload(name, self.login, opts)
+        opts = self._in_turn(opts, lambda: pulumi.Output.from_input(False))
+        return transport.frozen_upload(name, self.login, opts)
 
 
 def persisted_value(

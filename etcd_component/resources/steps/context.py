@@ -7,6 +7,7 @@ import pulumi
 
 from etcd_component.model import Cluster, resource_names
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.engine.transport import Mark
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.pki import Pki
 from etcd_component.resources.steps.root_password import RootCredentials
@@ -25,6 +26,8 @@ class ClusterContext:
     """`clock.read` provides this time, in seconds since 1970."""
     is_retained: bool
     """The cluster has the option `retain_on_delete`."""
+    mark: Mark | None = None
+    """All steps that use OpenSSH depend on this record of their format."""
 
     @property
     def cluster(self) -> Cluster:

@@ -12,7 +12,7 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.monitor.types import DeclaredMonitor
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
-from etcd_component.resources.engine import ordering, random_values
+from etcd_component.resources.engine import ordering, random_values, transport
 from etcd_component.resources.engine.placeholders import masked
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.steps import agent_delivery, pki
@@ -44,7 +44,10 @@ class MonitorResources:
         )
         self._model = model
         self._clusters = clusters
-        self._machine = Machine(model.node, MONITOR_PROGRAM, lost=model.lost, terms=model.terms)
+        mark = transport.mark(parent, resource_names.MONITOR, model.node.login.transport)
+        self._machine = Machine(
+            model.node, MONITOR_PROGRAM, lost=model.lost, terms=model.terms, mark=mark
+        )
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 

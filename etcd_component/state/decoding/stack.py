@@ -45,6 +45,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
         ),
         retained=retained,
         logins=frozenset(each.login for each in state.commands.values() if each.login),
+        transports=state.transports,
     )
 
 

@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import Final, Self
 
 from etcd_component.model import Instance, Login, Node, resource_names
-from etcd_component.model.login import KnownMachine
+from etcd_component.model.login import KnownMachine, Transport
 from etcd_component.ssh.history import History
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -64,6 +64,8 @@ class StackRecord:
     """By cluster, the resources whose deletion the program's `retain_on_delete` would skip."""
     logins: frozenset[Login] = field(default=frozenset(), repr=False)
     """All that updates have used, as far as they can be decrypted."""
+    transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
+    """Those of the steps, by cluster; the monitor's are under the empty name."""
 
     def cluster(self, name: str) -> ClusterRecord:
         """The record of a cluster; empty if it is new."""

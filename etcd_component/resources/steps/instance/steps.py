@@ -38,12 +38,13 @@ class Steps:
         self.parent, self.model, self.context = parent, model, context
         self.plan, self.member, self.cluster = plan, member, plan.cluster
         self.machine = Machine(
-            model.node,
+            model.node.with_transport(plan.cluster.transport) if model.lost else model.node,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
             must_run=[*map(self.name, _to_run_again(plan, member))],
             defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
+            mark=context.mark,
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.subject = context.owner.apply(

@@ -155,7 +155,8 @@ class _Provider(EtcdMocks):
         if args.typ == "tls:index/privateKey:PrivateKey":
             pem = f"publicKeyPem of {args.name}\n"
             outputs["publicKeyPem"] = UNKNOWN if self._preview else pem
-        if args.typ == "command:remote:Command" and "create" in args.inputs:
+        is_step = args.typ == "command:remote:Command" or "interpreter" in args.inputs
+        if is_step and "create" in args.inputs:
             outputs["stdout"] = UNKNOWN if self._preview else mock_run.output(args.inputs)
         if args.typ == "command:local:Command" and "environment" in args.inputs:
             reading = int(args.inputs["environment"]["READING"])

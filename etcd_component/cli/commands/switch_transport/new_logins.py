@@ -1,0 +1,160 @@
+"""The login of the other transport for each machine in the state."""
+
+import os
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from etcd_component.advice.text import join
+from etcd_component.inventory import Configuration
+from etcd_component.model import Node
+from etcd_component.model.login import OWN_PORT, OWN_USER, Transport
+from etcd_component.ssh import (
+    DEFAULT_USER,
+    Bastion,
+    Login,
+    LoginError,
+    LoginSettings,
+    own_values,
+    trial,
+)
+from etcd_component.ssh.config import AGENT_VARIABLE
+from etcd_component.ssh.host_keys import HOST_KEY_TYPES
+from etcd_component.state.switching import RecordedMachine
+
+
+@dataclass(frozen=True, slots=True)
+class NewLogins:
+    """The sources of the logins: the inventory for its machines, else the state and the flags."""
+
+    wanted: Transport
+    configuration: Configuration | None = None
+    settings: LoginSettings | None = None
+    """The inventory's settings."""
+    user: str = ""
+    key_file: str = ""
+
+    def of(self, machine: RecordedMachine) -> Login:
+        """Return the new login with the recorded pins. It has an obstacle if it cannot work."""
+        if node := self._declared(machine):
+            login = node.login
+        elif self.wanted is Transport.OPENSSH:
+            login = self._for_openssh(machine)
+        else:
+            login = self._for_builtin(machine)
+        login = _pinned(login, machine.login)
+        if machine.is_in_use and login.has_alternatives and not login.obstacle:
+            return trial.settled(login)
+        return login
+
+    def _declared(self, machine: RecordedMachine) -> Node | None:
+        """Return its node. At another address, that is another machine until an update says so."""
+        if self.configuration is None or not machine.is_in_use:
+            return None
+        named = filter(None, [self.configuration.nodes.get(machine.name)])
+        for node in self.configuration.servers if machine.is_server else named:
+            if node.address == machine.address and node.login.transport is self.wanted:
+                return node
+        return None
+
+    def _for_openssh(self, machine: RecordedMachine) -> Login:
+        recorded = machine.login
+        login = replace(_keyless(recorded), key_file=self.key_file)
+        if self.user:
+            login = replace(login, user=self.user, sudo=self.user != DEFAULT_USER)
+        if machine.address:
+            aliased = replace(login, host=machine.address, user=OWN_USER, port=OWN_PORT)
+            if own_values.resolved(aliased)[0] == recorded.host:
+                login = replace(login, host=machine.address)
+        login = own_values.left_open(login)
+        # What the stack names for its other machines must hold for colleagues on this one too.
+        declared = self.configuration.nodes.values() if self.configuration else ()
+        if like := next((each.login for each in declared if each.login.uses_openssh), None):
+            bastion = (recorded.bastion and like.bastion) or login.bastion
+            login = replace(login, key_file=like.key_file, bastion=bastion)
+            if like.user == recorded.user:
+                login = replace(login, user=like.user, sudo=like.sudo)
+        return login
+
+    def _for_builtin(self, machine: RecordedMachine) -> Login:
+        recorded = machine.login
+        if not (machine.name or machine.is_server) or machine.is_in_use:
+            try:
+                return self._looked_up(recorded, may_dial=machine.is_in_use)
+            except LoginError as error:
+                problems, fixes = zip(*error.findings, strict=True)
+                obstacle = join(", and ", problems), join("; also ", fixes)
+                return replace(_with_agent(recorded), obstacle=obstacle)
+        return _with_agent(recorded)  # Nothing connects to a lost machine, so it needs no key.
+
+    def _looked_up(self, recorded: Login, *, may_dial: bool) -> Login:
+        """Return the login that the built-in transport makes. Raises LoginError."""
+        settings = self.settings or LoginSettings(agent_socket=os.environ.get(AGENT_VARIABLE))
+        key = Path(self.key_file).expanduser() if self.key_file else _existing(recorded.key_file)
+        settings = replace(
+            settings,
+            check_host_keys=bool(recorded.host_key),
+            trust_on_first_use=False,
+            private_key_file=key or settings.private_key_file,
+        )
+        if hop := recorded.bastion:
+            bastion = Bastion(hop.user or None, hop.host, hop.port or None, _existing(hop.key_file))
+            settings = replace(settings, bastion=bastion, bastion_host_key=_plain_pin(hop))
+        return settings.login(
+            recorded.host,
+            port=recorded.port or None,
+            user=self.user or recorded.user or None,
+            sudo=None if recorded.sudo or recorded.user == DEFAULT_USER else False,
+            host_key=_plain_pin(recorded),
+            may_dial=may_dial,
+        )
+
+
+def _existing(key_file: str) -> Path | None:
+    path = Path(key_file).expanduser()
+    return path if path.is_file() else None
+
+
+def _keyless(login: Login) -> Login:
+    """Return a built-in login as one of OpenSSH that names all its parts."""
+    return Login(
+        login.host,
+        login.port,
+        login.user,
+        sudo=login.sudo,
+        host_key=login.host_key,
+        bastion=_keyless(login.bastion) if login.bastion else None,
+        is_personal=False,
+        transport=Transport.OPENSSH,
+    )
+
+
+def _with_agent(login: Login) -> Login:
+    """Return a login of OpenSSH as a built-in one without a key. An unusable pin admits nobody."""
+    host, port, user = own_values.resolved(login)
+    bastion = _with_agent(login.bastion) if login.bastion else None
+    sudo = login.sudo and user != DEFAULT_USER
+    return Login(host, port, user, sudo, agent=True, host_key=login.host_key, bastion=bastion)
+
+
+def _plain_pin(login: Login) -> str | None:
+    """Return the pinned host key, unless it is an RSA key or a CA."""
+    return login.host_key if (login.host_key or "").startswith(HOST_KEY_TYPES) else None
+
+
+def _pinned(new: Login, recorded: Login) -> Login:
+    """Return the new login with the recorded host keys, as far as its transport can use them."""
+    is_checked = bool(new.host_key or new.first_use)
+    if new.bastion and recorded.bastion and _place(new.bastion) == _place(recorded.bastion):
+        new = replace(new, bastion=_pinned(new.bastion, recorded.bastion))
+    if is_checked and (pin := _plain_pin(recorded)):
+        others = recorded.other_host_keys
+        return replace(new, host_key=pin, principal="", other_host_keys=others)
+    if is_checked and recorded.host_key and not (new.uses_openssh or _plain_pin(new)):
+        problem = f"the built-in transport needs an Ed25519 or ECDSA host key of {new.host}"
+        obstacle = new.obstacle or (problem, "add one to known_hosts")
+        return replace(new, host_key=recorded.host_key, obstacle=obstacle)
+    return new
+
+
+def _place(login: Login) -> tuple[str, int]:
+    return own_values.resolved(login)[:2] if login.uses_openssh else (login.host, login.port)

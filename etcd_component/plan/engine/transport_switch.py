@@ -1,0 +1,65 @@
+"""The refusal of another transport than the steps in the state have.
+
+The type of a step is part of its URN. Pulumi would create all steps anew and then delete the
+recorded ones, whose deletions remove the members and uninstall their nodes.
+"""
+
+from collections.abc import Iterator
+from itertools import islice
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import UP, Action, Command, Manual, Remedy, by_hand
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, parameter
+from etcd_component.model import Cluster, Monitor, resource_names
+from etcd_component.model.login import Transport
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import StackPlan
+from etcd_component.state.records.stack import StackRecord
+
+
+def unconverted(plan: StackPlan) -> Iterator[Problem]:
+    """Refuse the first component that asks for another transport. An inventory has one for all."""
+    monitor = plan.configuration.monitor
+    components: list[Cluster | Monitor] = [*plan.configuration.clusters, *filter(None, [monitor])]
+    problems = (of_component(plan.previous, each, plan.run.stack) for each in components)
+    yield from islice(filter(None, problems), 1)
+
+
+def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Problem | None:
+    """Return the refusal for a cluster or the monitor; None if its steps keep their types.
+
+    A lost machine asks for no transport: its steps keep that of their component.
+    """
+    if isinstance(model, Cluster):
+        place, name, nodes = f"cluster {model.name}", model.name, [e.node for e in model.present]
+        recorded = previous.transports.get(name, frozenset())
+    else:
+        place = name = resource_names.MONITOR
+        nodes, recorded = (
+            [] if model.lost else [model.node],
+            previous.transports.get("", frozenset()),
+        )
+    asked = {node.login.transport for node in nodes}
+    if len(asked) > 1:
+        text = Coded("mixed-transports", "the logins of its nodes have different transports")
+        return Problem(place, text, by_hand(Action.OTHER, "give them all the same one"))
+    if not asked or recorded <= asked:
+        return None
+    (wanted,), (former,) = asked, recorded - asked
+    text = Coded(
+        "transport-not-converted",
+        "its steps in the state use the SSH transport {former}, but it now has {wanted}. Pulumi"
+        " would delete those steps, and so uninstall the machines. Nothing was changed",
+        former=former.value,
+        wanted=wanted.value,
+    )
+    flags = ["--to", wanted.value, "--cluster", name] if model.terms is Terms.ARGUMENTS else []
+    command = Command(" ".join(filter(None, ["etcd-cluster switch-transport", stack, *flags])))
+    remedy = Remedy("to switch, run {command}, and then {up}", command=command, up=UP)
+    return Problem(place, text, remedy.otherwise(_taken_back(former)), separator=". Fix: ")
+
+
+def _taken_back(former: Transport) -> Remedy:
+    words = Text("set {setting} again", setting=parameter("etcd:sshTransport", former.value))
+    return Remedy("if you did not mean to switch, {undo}", undo=Manual(Action.UNDO_EDIT, words))

@@ -1,0 +1,46 @@
+"""The local files that steps upload. A step names its file by the hash, and not by a path."""
+
+import hashlib
+import secrets
+from pathlib import Path
+
+import pulumi
+
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import display
+from etcd_component.ssh import launcher
+from etcd_component.ssh.errors import InspectionError
+
+
+def sha256(source: str) -> str:
+    """Return the hash of a file, which a run reads once. Raises RunError."""
+    known = run.current().file_hashes
+    if source not in known:
+        try:
+            with Path(source).open("rb") as stream:
+                known[source] = hashlib.file_digest(stream, "sha256").hexdigest()
+        except OSError as error:
+            if sdk.is_mocked():
+                return launcher.NO_FILE
+            raise display.run_error(f"{source} cannot be read: {error.strerror}") from None
+    return known[source]
+
+
+def offered(source: str) -> str:
+    """Return the hash of a file, by which the launcher finds it in an update. Raises RunError."""
+    name = sha256(source)
+    if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+        try:
+            link(source, name)
+        except (InspectionError, OSError) as error:
+            raise display.run_error(f"{source} cannot be uploaded: {error}") from None
+    return name
+
+
+def link(source: str, name: str) -> None:
+    """Point the launcher's link at a file, atomically: a step of another run may be opening it."""
+    directory = launcher.own_directory()
+    new = directory / f"{name}.{secrets.token_hex(4)}"
+    new.symlink_to(Path(source).absolute())
+    new.replace(directory / name)

@@ -1,0 +1,68 @@
+"""The shared SSH connections that an update keeps open, so that it logs in to each machine once."""
+
+import asyncio
+import socket
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Final
+
+from etcd_component.ssh import Login, sharing
+from etcd_component.ssh.errors import InspectionError
+
+_DIAL_SECONDS: Final = 5
+_POLL_SECONDS: Final = 0.5
+
+
+class OpenConnections:
+    """A thread for each login, which holds its connection until the run's event loop is closed.
+
+    A failure is left to the steps, which retry and report it.
+    """
+
+    def __init__(self) -> None:
+        """Open none yet."""
+        self._first: dict[Login, Future[None]] = {}
+        self._holders: dict[Login, threading.Thread] = {}
+
+    def hold(self, login: Login) -> None:
+        """Keep a connection open, and log in for that in the background if there is none."""
+        if login in self._holders and self._holders[login].is_alive():
+            return
+        tried = Future[None]()
+        tried.set_running_or_notify_cancel()  # A step that stops waiting must not cancel it.
+        self._first.setdefault(login, tried)
+        has_ended = asyncio.get_running_loop().is_closed
+        # The process must not wait for a machine that is down.
+        holder = threading.Thread(target=_hold, args=(login, tried, has_ended), daemon=True)
+        self._holders[login] = holder
+        holder.start()
+
+    async def first_attempt(self, login: Login) -> None:
+        """Wait until the first login has succeeded or failed."""
+        if login not in self._first:
+            self.hold(login)
+        await asyncio.wrap_future(self._first[login])
+
+
+def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> None:
+    try:
+        client = sharing.kept_open(sharing.log_in(login, _DIAL_SECONDS))
+    except (OSError, InspectionError):
+        return
+    finally:
+        tried.set_result(None)
+    with client:
+        client.settimeout(_POLL_SECONDS)
+        while not has_ended() and _is_connected(client):
+            pass
+
+
+def _is_connected(client: socket.socket) -> bool:
+    """Return False once the connection has ended, as after a reboot. It waits for that a little."""
+    try:
+        return bool(client.recv(4096))
+    except TimeoutError:
+        return True
+    except OSError:
+        return False

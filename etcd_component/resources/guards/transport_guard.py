@@ -1,0 +1,24 @@
+"""The guard against a change of transport in a program without a review."""
+
+from dataclasses import replace
+
+from etcd_component.advice.text import render
+from etcd_component.model import Cluster, Monitor
+from etcd_component.plan.engine import transport_switch
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import display
+from etcd_component.state.records.stack import StackRecord
+
+
+def require_recorded(previous: StackRecord, model: Cluster | Monitor) -> None:
+    """Raise RunError if Pulumi would delete a component's steps, because their type changes."""
+    if problem := transport_switch.of_component(previous, model, run.stack_name()):
+        raise display.run_error(render(str(problem), model.terms))
+
+
+def as_recorded_if_lost(previous: StackRecord, monitor: Monitor) -> Monitor:
+    """Return a lost monitor with the transport of its frozen steps, and any other as it is."""
+    recorded = previous.transports.get("")
+    if not (monitor.lost and recorded):
+        return monitor
+    return replace(monitor, node=monitor.node.with_transport(min(recorded)))

@@ -1,0 +1,43 @@
+"""The parts of an OpenSSH login that can be left to this person's configuration."""
+
+from dataclasses import replace
+
+from etcd_component.model.login import OWN_PORT, OWN_USER, Login
+from etcd_component.ssh import config
+from etcd_component.ssh.errors import LoginError
+
+
+def left_open(login: Login) -> Login:
+    """Return the login without its user, port and bastion, as far as `ssh` would choose the same.
+
+    A user that is left open may be another one for a colleague, so root gets sudo then.
+    """
+    try:
+        own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))
+        bastion = login.bastion and replace(left_open(login.bastion), sudo=False)
+        if login.bastion and _is_only_jump(login.bastion, own):
+            bastion = None
+    except LoginError:
+        return login
+    is_own_user = login.user == (own.user or config.DEFAULT_USER)
+    return replace(
+        login,
+        user=OWN_USER if is_own_user else login.user,
+        sudo=login.sudo or (is_own_user and login.user == config.DEFAULT_USER),
+        port=OWN_PORT if login.port == own.port else login.port,
+        bastion=bastion,
+    )
+
+
+def resolved(login: Login) -> tuple[str, int, str]:
+    """Return the host, port and user with which this person logs in; the login's if unknown."""
+    try:
+        own = config.own_config(login)
+    except LoginError:
+        own = config.HostConfig(login.host, login.host, login.port, login.user)
+    return own.host, own.port or config.DEFAULT_PORT, own.user or config.DEFAULT_USER
+
+
+def _is_only_jump(bastion: Login, own: config.HostConfig) -> bool:
+    jumps = [Login(each.host, each.port or OWN_PORT, each.user or OWN_USER) for each in own.jumps]
+    return [*map(resolved, jumps)] == [resolved(bastion)]
