@@ -236,7 +236,7 @@ class _MainParser(_Parser):
         usage = f"usage: {PROGRAM} COMMAND [ARGUMENT ...]\n       {PROGRAM} --help | --version"
         parts = [usage, _filled(_INTRODUCTION)]
         for heading, names in GROUPS.items():
-            lines = (_filled(COMMANDS[name][2], f"    {name:<17}") for name in names.split())
+            lines = (_filled(COMMANDS[name][2], f"    {name:<18}") for name in names.split())
             parts.append("\n".join([f"{heading}:", *lines]))
         return "\n\n".join([*parts, _EXAMPLES, *map(_filled, _NOTES)]) + "\n"
 

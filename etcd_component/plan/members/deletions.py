@@ -105,4 +105,4 @@ def _of_openssh(lines: Sequence[str]) -> Problem:
     )
     own = by_hand(Action.LOOK, "correct your ~/.ssh/config or your keys")
     other = "if the stack's settings have changed, update once without the removal first"
-    return Problem("", text, own.otherwise(other), separator="\nFix: ")
+    return Problem("", text, own.otherwise(other), separator=". Fix: ")

@@ -7,6 +7,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.cli.commands import preflight, relogin
 from etcd_component.model import Delivery, Login, Node, resource_types, stored_servers
 from etcd_component.ssh import client
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.values import as_secret, revealed
 
 A, B = (
@@ -33,9 +34,9 @@ def test_preflight_names_a_server_that_is_not_ready_and_passes(monkeypatch, caps
 def test_relogin_records_only_logins_that_can_be_used(monkeypatch):
     outputs = {"deliveries": as_secret(stored_servers.encoded({"pg": Delivery((A, B))}))}
     record = {"type": resource_types.SERVERS, "urn": "::etcd-servers", "outputs": outputs}
-    stack = mock.Mock(exported={"deployment": {"resources": [record]}})
+    stack = mock.Mock(exported={"deployment": {"resources": [record]}}, previous=StackRecord())
     changed = replace(A, login=replace(A.login, user="dba", sudo=True))
-    stack.configuration.return_value = mock.Mock(nodes={}, servers=[changed, UNKNOWN])
+    stack.configuration.return_value = mock.Mock(nodes={}, clusters=(), servers=[changed, UNKNOWN])
     monkeypatch.setattr(relogin, "Stack", lambda _: stack)
     monkeypatch.setattr(relogin, "recover", lambda _: None)
     monkeypatch.setattr(relogin.backend, "import_state", imported := mock.Mock())

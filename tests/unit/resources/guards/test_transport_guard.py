@@ -12,9 +12,12 @@ from etcd_component.model import Monitor, resource_types
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import PREFLIGHT, checked
 from etcd_component.plan.engine.transport_switch import of_component
+from etcd_component.plan.members import deletions
+from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
+from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.program.recording import NOW, Recording, cluster, node, record, recorded
 from tests.unit.helpers.state.transports import (
     changed_steps,
@@ -89,3 +92,11 @@ def test_the_words_name_the_command_and_the_way_back():
     words = render(str(problem), Terms.ARGUMENTS)
     assert "switch-transport prod --to builtin --cluster etcd`" in words
     assert '`ssh.transport="openssh"`' in words
+
+
+def test_a_deletion_that_would_fail_does_not_advise_relogin():
+    failed = OutdatedLogin(login=OPENSSH.instances[1].node.login, reason="denied", needed_by=["a"])
+    plan = plan_stack(from_export(updated(OPENSSH)), Configuration((OPENSSH,), ()), NOW)
+    (problem,) = deletions.outdated_logins(having_seen(plan, outdated_logins=[failed]))
+    assert problem == Code("no-login-to-delete")
+    assert "correct your ~/.ssh/config or your keys; if the stack's settings" in str(problem)
