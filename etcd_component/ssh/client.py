@@ -291,7 +291,11 @@ def session(
     """
     data = stdin if isinstance(stdin, bytes) else None
     source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
-    streams = {"stdin": source, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    streams: dict[str, Any] = {
+        "stdin": source,
+        "stdout": subprocess.PIPE,
+        "stderr": subprocess.PIPE,
+    }
     try:
         process = client.start(
             command, *["-v"] * verbose, before=f"echo {_STARTED}; ", seconds=seconds, **streams

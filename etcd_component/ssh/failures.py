@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from dataclasses import replace
 from enum import Enum, auto
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
@@ -118,8 +119,11 @@ def of_login(login: Login, log: str) -> Failure | None:
         return failure(problem, _try_by_hand(login))
     if ended := launcher_log.read(log):
         return _of_launcher(login, ended)
-    if login.uses_openssh:
-        return None  # The command had started.
+    # Without a line of the launcher, OpenSSH's transport had started the command.
+    return None if login.uses_openssh else _of_builtin(login, log)
+
+
+def _of_builtin(login: Login, log: str) -> Failure | None:
     if _UNTRUSTED in log:
         hop = login.bastion if login.bastion and " for bastion " in log else login
         return _changed_host_key(hop, hop.port, log, at_bastion=hop is not login)
@@ -129,7 +133,7 @@ def of_login(login: Login, log: str) -> Failure | None:
         problem = f"the bastion refuses the login: {said}" if bastion else said
         remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
         return failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
-    if not login.uses_openssh and (offer := _ONLY_RSA.search(log)):
+    if offer := _ONLY_RSA.search(log):
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
     # Only the connection to the bastion is made from here.
@@ -150,8 +154,7 @@ def of_login(login: Login, log: str) -> Failure | None:
 
 
 def _no_password(hop: Login) -> Remedy:
-    port = ["-p", str(hop.port)] if hop.port else []
-    copy = shlex.join(["ssh-copy-id", *port, f"{hop.user}@{hop.host}" if hop.user else hop.host])
+    copy = shlex.join(["ssh-copy-id", *_destination(hop, hop.user, hop.port)])
     words = (
         f"passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {hop.host},"
         f" and run `{copy}`"
@@ -185,7 +188,11 @@ def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
     if _UNTRUSTED in ended.before:
         return _changed_host_key(login, ended.port, ended.before, at_bastion=False)
     if denied := _DENIED.search(ended.before):
-        return failure(denied[0].strip().rstrip("."), _own_key(login, ended), Kind.DENIED)
+        said = denied[0].strip().rstrip(".")
+        if _ONLY_PASSWORDS.search(said):
+            effective = replace(login, user=ended.user, port=ended.port)
+            return failure(said, _no_password(effective), Kind.DENIED)
+        return failure(said, _own_key(login, ended), Kind.DENIED)
     if ended.is_proxied:
         return of_silent_proxy(login, ended.words)
     if not ended.before.strip():

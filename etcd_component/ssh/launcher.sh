@@ -30,10 +30,6 @@ unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
 found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
 key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
 
-# A person who lacks the stack's key file uses their own keys. ssh would warn, and it ignores HOME.
-found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
-key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
-
 # ssh passes this file on to the hops of a ProxyJump, but none of its options. The first value of a keyword counts.
 printf 'Include "%s"\n' "$work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$work/last" "$work/share" >"$work/config"
 # shellcheck disable=SC2086 # lists of words
@@ -96,7 +92,7 @@ elif ! dial -O check -- "$host" </dev/null >/dev/null 2>&1; then
 	share='-oControlMaster=auto -oControlPersist=30'
 	for pause in ${proxy:+0} $pauses last; do
 		# The shared proxy must outlive a line's process group. A mere login has a session of its own already.
-		# shellcheck disable=SC2086 # a list of words
+		# shellcheck disable=SC2086,SC2030 # a list of words; only for this attempt
 		(detached=${1:+$(command -v setsid)} forced="$level $forced"; dial $share -- "$host" 'exit 0') </dev/null >/dev/null 2>"$work/log"
 		[ $? = 255 ] || break
 		log=$(cat "$work/log")
@@ -120,6 +116,7 @@ case $line in 'sudo -n '*)
 esac
 [ -z "$upload" ] || exec <"$own/$upload"
 rm -f "$work/share"
+# shellcheck disable=SC2031 # the value from before the attempts
 forced="$options $forced"
 # Ctrl-C kills this shell alone. The subshell lets the line finish, and still cleans up.
 (

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -15,47 +15,19 @@ from standin.wire import UNKNOWN, secret
 
 from tests.ports import free_port
 
+from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import Host, Served, black_hole, running, served, with_sorted_output
 
-REMOTE, LOCAL, COPY = (
-    "command:remote:Command",
-    "command:local:Command",
-    "command:remote:CopyToRemote",
-)
 MEGABYTE = 1024 * 1024
 SIG = "4dabf18193072939515e22adb298388d"
 SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270"
 ASSET_SIGNATURE = "c44067f5952c0a294b673a41bacd8c17"
 
 
-def run(test: Coroutine[Any, Any, None], seconds: float = 240) -> None:
-    """Run a test with a time limit."""
-    asyncio.run(asyncio.wait_for(test, seconds))
-
-
 @contextlib.asynccontextmanager
 async def plugin_and_host(**host: Any) -> AsyncIterator[tuple[Served, Host]]:
     async with running(Host(**host)) as node, served(CommandProvider) as plugin:
         yield plugin, node
-
-
-async def create(
-    plugin: Served, properties: dict[str, Any], token: str = REMOTE, name: str = "c", **more: Any
-) -> dict[str, Any]:
-    request = {"urn": urn(token, name), "properties": properties, **more}
-    reply = await plugin.call("Create", request)
-    outputs: dict[str, Any] = reply["properties"]
-    return outputs
-
-
-def urn(token: str, name: str = "c") -> str:
-    return f"urn:pulumi:s::p::my:Component${token}::{name}"
-
-
-async def failure(work: Coroutine[Any, Any, Any]) -> tuple[grpc.StatusCode, str]:
-    with pytest.raises(grpc.RpcError) as caught:
-        await work
-    return caught.value.code(), caught.value.details()
 
 
 def test_the_error_of_a_failed_script_has_its_output_but_not_its_stdin() -> None:

@@ -12,8 +12,8 @@ from standin.wire import UNKNOWN, secret
 
 from tests.waiting import has_ended
 
+from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import served
-from .test_command import COPY, LOCAL, REMOTE, create, failure, run, urn
 
 INPUTS = {
     "interpreter": ["/bin/sh", "-c", 'eval "$2"', "launcher", "host=a"],

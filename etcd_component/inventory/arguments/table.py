@@ -75,7 +75,7 @@ def _shape(
 def _host_key(value: Any) -> str:
     """Type and key, from a `.pub` file or lines of known_hosts; the best one of several."""
     lines = value.splitlines() if isinstance(value, str) else []
-    marked = {line: marker[1] if (marker := re.match(r"\s*(@\S+)", line)) else "" for line in lines}
+    marked = {line: match[1] if (match := re.match(r"\s*(@\S+)", line)) else "" for line in lines}
     for marker, key_types in (
         ("", HOST_KEY_TYPES),
         (AUTHORITY, (*HOST_KEY_TYPES, RSA)),
