@@ -33,7 +33,7 @@ NO_MESSAGES = {
     "shared/restore/protobuf.py:decode": "bytes",
     "ssh/failures.py:_of_hop": "OpenSSH's log",
     "ssh/failures.py:_of_launcher": "OpenSSH's log",
-    "ssh/failures.py:of_login": "OpenSSH's log",
+    "ssh/failures.py:_of_builtin": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
     "status/collect/nodes.py:_no_python": "the shell's error",
     "status/findings/units.py:_unit_down": "etcd's error",
