@@ -59,8 +59,8 @@ config:
     type: string
     default: ""
     description: >-
-      Login name on the nodes. ansible_user overrides it. Each person may have their own. Default:
-      User of ~/.ssh/config, else root.
+      Login name on the nodes. ansible_user overrides it. Without it, each person may have their
+      own. Default: User of ~/.ssh/config, else root.
   sshPort:
     type: string
     default: ""

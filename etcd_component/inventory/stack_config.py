@@ -266,7 +266,7 @@ SETTINGS: Final = (
     Declaration(
         "sshUser",
         types.USER_NAME,
-        "Login name on the nodes. `ansible_user` overrides it. Each person may have"
+        "Login name on the nodes. `ansible_user` overrides it. Without it, each person may have"
         " [their own](../plan/state.md#ssh-logins).",
         unset="`User` of `~/.ssh/config`, else `root`",
         example="admin",

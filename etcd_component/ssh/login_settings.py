@@ -15,7 +15,7 @@ from etcd_component.ssh.config import DEFAULT_USER, Bastion, HostConfig
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 from etcd_component.ssh.history import History
 from etcd_component.ssh.keys import Key
-from etcd_component.ssh.pins import Trust
+from etcd_component.ssh.pins import PersonalTrust
 
 _T = TypeVar("_T")
 _Expected = tuple[str | None, Sequence[host_keys.KnownKey]]
@@ -31,7 +31,7 @@ class Hop:
     """A new key is to be added to the first."""
     login: Login
     """The way to it, with its bastion."""
-    trust: Trust | None = None
+    trust: PersonalTrust | None = None
     """With OpenSSH's transport, all that may vouch for its host key."""
 
 
@@ -218,9 +218,9 @@ class LoginSettings:
             return self._trust(login).pinned(login, history)
         return login
 
-    def _trust(self, login: Login) -> Trust:
+    def _trust(self, login: Login) -> PersonalTrust:
         own = self._host_config(login.host, login.port or None, login.user or None)
-        return Trust(own, self._known_hosts(own), not self.known_hosts, self.init_command)
+        return PersonalTrust(own, self._known_hosts(own), not self.known_hosts, self.init_command)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
         read = partial(config.read_host_config, host, port=port, user=user, home=self.home)

@@ -24,7 +24,7 @@ _PREFERRED = (*host_keys.HOST_KEY_TYPES, host_keys.RSA, AUTHORITY.strip())
 
 
 @dataclass(frozen=True, slots=True)
-class Trust:
+class PersonalTrust:
     """What one person trusts for one machine or bastion."""
 
     config: HostConfig
@@ -53,6 +53,9 @@ class Trust:
         rivals = [each for each in usable if pin and _kind(each) == _kind(pin)]
         if pin and key not in revoked and (pin in rivals or not rivals):
             return self._with(login, pin, known, history)
+        if pin and key not in revoked and pin.startswith(AUTHORITY):
+            # Another CA's pattern may cover the host by chance, so it must have certified it.
+            return self._with(login, self._vouching(login, rivals) or pin, known, history)
         candidates = [*dict.fromkeys([*rivals, *usable])]
         if chosen := self._chosen(login, candidates):
             return self._with(login, chosen, known, history)
@@ -89,13 +92,18 @@ class Trust:
         first = next(iter(candidates), None)
         if len(candidates) == 1 or not (candidates or self.is_own):
             return first
+        return self._vouching(login, candidates) or first
+
+    def _vouching(self, login: Login, candidates: Sequence[str]) -> str:
+        """Return what vouches for the machine's host key; empty if that does not show."""
+        first = next(iter(candidates), None)
         offer = replace(
             login, host_key=first, other_host_keys=tuple(candidates[1:]), principal=self._principal
         )
         with contextlib.suppress(InspectionError):
             if seen := handshake.verified(offer):
-                return self._text_of(seen, login, candidates) or first
-        return first
+                return self._text_of(seen, login, candidates)
+        return ""
 
     def _text_of(self, seen: handshake.Verified, login: Login, candidates: Sequence[str]) -> str:
         """Return the pin for a key of which `ssh` has logged only the fingerprint."""

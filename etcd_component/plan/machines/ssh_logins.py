@@ -14,6 +14,7 @@ _CURES = frozenset(
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
 """Failures that Pulumi's plugin has too. Others may be those of the system's `ssh` alone."""
+_CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 
 def refused(plan: StackPlan) -> Iterator[Problem]:
@@ -22,7 +23,9 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
     essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
     for name, failed in plan.observed.refused_logins.items():
         reason = masked(failed.problem)
-        if may_refuse and failed.kind in _CERTAIN and name in essential:
+        uses_openssh = plan.configuration.nodes[name].login.uses_openssh
+        certain = _CERTAIN_WITH_OPENSSH if uses_openssh else _CERTAIN
+        if may_refuse and failed.kind in certain and name in essential:
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
             yield Problem(name, text, failed.remedy, separator=". Fix: ")
         else:

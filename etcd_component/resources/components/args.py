@@ -19,8 +19,8 @@ class SshArgs:
     its proxies, certificates and agents, and keeps private keys out of the state. Default:
     builtin."""
     user: Input[str] | None = None
-    """Login name on the nodes. ssh_user overrides it. Each person may have their own. Default: User
-    of ~/.ssh/config, else root."""
+    """Login name on the nodes. ssh_user overrides it. Without it, each person may have their own.
+    Default: User of ~/.ssh/config, else root."""
     port: Input[int] | None = None
     """Port of SSH. ssh_port overrides it. Default: Port of ~/.ssh/config, else 22."""
     private_key_file: Input[str] | None = None

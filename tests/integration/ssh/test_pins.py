@@ -203,13 +203,18 @@ def test_the_advice_for_an_unknown_key_works_through_the_proxy(me, keys, tmp_pat
         ("signed", ["stale", "signed"], "signed"),
         ("by_ca", ["signed"], "by_ca"),
         ("stale", ["signed"], "signed"),
-        ("by_stale", ["by_ca"], "by_ca"),
     ],
 )
 def test_the_state_wins_unless_known_hosts_contradicts_it(me, keys, pin, lines, expected):
     me.knows(*lines)
     login = me.login(History(host_key=keys[pin], principal=NAME))
     assert (login.host_key, me.connections) == (keys[expected], 0)
+
+
+@pytest.mark.parametrize(("pin", "line"), [("by_stale", "by_ca"), ("by_ca", "by_stale")])
+def test_another_ca_replaces_the_pin_only_if_it_has_certified_the_machine(me, keys, pin, line):
+    me.knows(line)
+    assert me.login(History(host_key=keys[pin], principal=NAME)).host_key == keys["by_ca"]
 
 
 @pytest.mark.parametrize("pin", ["stale", "by_stale"])

@@ -153,7 +153,9 @@ class Blueprint:
         _write(self.folder, files)
         terminal.show(f"Wrote {', '.join(files)}.")
         if reason:
-            dialog.explain(transport.announcement(reason, is_typed=self.typed))
+            dialog.explain(
+                transport.announcement(reason, is_typed=self.typed, is_example=not self.nodes)
+            )
 
     def require_same(self) -> None:
         """Refuse a flag that the written project contradicts, because no file is overwritten."""

@@ -42,10 +42,14 @@ def why_openssh(
     return ""
 
 
-def announcement(reason: str, *, is_typed: bool) -> str:
-    """Return the line which says that the project has the setting."""
+def announcement(reason: str, *, is_typed: bool, is_example: bool) -> str:
+    """Return the line which says that the project has the setting.
+
+    An adoption deletes a stack file that `is_example`, and with it the setting.
+    """
     setting = _terms(is_typed=is_typed).setting("etcd:sshTransport", Transport.OPENSSH.value)
-    return f"The project has {setting}, because {reason}."
+    more = " If you replace the example, set that again." if is_example else ""
+    return f"The project has {setting}, because {reason}.{more}"
 
 
 def warn_of_stored_key(logins: Iterable[Login], *, is_typed: bool) -> None:

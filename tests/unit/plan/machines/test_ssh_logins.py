@@ -15,6 +15,7 @@ from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.transports import with_openssh
 
 PRINTED = "+ export PGPASSWORD=hunter2; + exit 1"
 """A login script with `set -x` prints this."""
@@ -47,6 +48,16 @@ def test_a_refused_login_hides_a_secret_and_keeps_its_remedy(kind):
     text = str(problem_of(CheckStage.LOGINS, refused_logins={"etcd-1": failed}))
     assert "hunter2" not in text
     assert text.endswith("mend it")
+
+
+@pytest.mark.parametrize(
+    ("model", "code"), [(MODEL, "ssh-login-may-fail"), (with_openssh(MODEL), "ssh-login-fails")]
+)
+def test_a_denied_key_is_certain_to_fail_only_the_steps_that_use_the_same_ssh(model, code):
+    failed = failure("Permission denied", by_hand(Action.OTHER, "mend it"), Kind.DENIED)
+    plan = in_run(stack_plan_of(None, model), is_preview=True, needs_all_steps=True)
+    plan = checked(having_seen(plan, refused_logins={"etcd-1": failed}), CheckStage.LOGINS)
+    assert [*plan.refusals, *plan.warnings] == [Code(code)]
 
 
 def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypatch):
