@@ -4,6 +4,7 @@ The type of a step is part of its URN. Pulumi would create all steps anew and th
 recorded ones, whose deletions remove the members and uninstall their nodes.
 """
 
+import shlex
 from collections.abc import Iterator
 from itertools import islice
 
@@ -55,6 +56,10 @@ def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) ->
         wanted=wanted.value,
     )
     flags = ["--to", wanted.value, "--cluster", name] if model.terms is Terms.ARGUMENTS else []
+    # The command cannot read a program, and the state of the built-in transport has no path.
+    key_file, *others = {node.login.key_file for node in nodes}
+    if flags and key_file and not others:
+        flags += ["--ssh-key", shlex.quote(key_file)]
     command = Command(" ".join(filter(None, ["etcd-cluster switch-transport", stack, *flags])))
     remedy = Remedy("to switch, run {command}, and then {up}", command=command, up=UP)
     return Problem(place, text, remedy.otherwise(_taken_back(former)), separator=". Fix: ")

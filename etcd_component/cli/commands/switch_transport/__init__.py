@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.text import Text, join, render
-from etcd_component.cli import terminal
+from etcd_component.cli import connection_flags, terminal
 from etcd_component.cli.commands import migrate
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.commands.switch_transport.new_logins import NewLogins
@@ -17,6 +17,7 @@ from etcd_component.model.login import Transport
 from etcd_component.model.words import join_words
 from etcd_component.observe.connections import switched_logins
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import paths
 from etcd_component.state import backend, integrity
 from etcd_component.state.switching import RecordedMachine, Switch
 
@@ -114,9 +115,8 @@ def _new_logins(source: Stack, configuration: Configuration | None, wanted: Tran
 def _as_stored(key: str) -> str:
     """Return a key's path as a program names it, which is the same for every person."""
     path = Path(key).expanduser().absolute()
-    for base, start in ((Path.cwd(), ""), (Path.home(), "~/")):
-        if path.is_relative_to(base) and (start or base != Path.home()):
-            return f"{start}{path.relative_to(base)}"
+    if any(map(path.is_relative_to, (paths.program_directory(), Path.home()))):
+        return connection_flags.as_written(path)
     raise ReportedError(
         f"--ssh-key: the state would have the path {path} for everyone. Fix: name the program's"
         " key file, in the project or below ~/, or omit the flag and use ~/.ssh/config"

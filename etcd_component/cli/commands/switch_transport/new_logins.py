@@ -58,7 +58,7 @@ class NewLogins:
 
     def _for_openssh(self, machine: RecordedMachine) -> Login:
         recorded = machine.login
-        login = replace(_keyless(recorded), key_file=self.key_file)
+        login = _with_key_file(recorded, self.key_file)
         if self.user:
             login = replace(login, user=self.user, sudo=self.user != DEFAULT_USER)
         if machine.address:
@@ -114,15 +114,16 @@ def _existing(key_file: str) -> Path | None:
     return path if path.is_file() else None
 
 
-def _keyless(login: Login) -> Login:
-    """Return a built-in login as one of OpenSSH that names all its parts."""
+def _with_key_file(login: Login, key_file: str) -> Login:
+    """Return a built-in login as one of OpenSSH that names all its parts, and no private key."""
     return Login(
         login.host,
         login.port,
         login.user,
         sudo=login.sudo,
         host_key=login.host_key,
-        bastion=_keyless(login.bastion) if login.bastion else None,
+        key_file=key_file,
+        bastion=_with_key_file(login.bastion, key_file) if login.bastion else None,
         is_personal=False,
         transport=Transport.OPENSSH,
     )

@@ -275,6 +275,20 @@ def test_a_program_sees_no_change_whether_it_names_the_user_or_not(former, confi
     assert changed_steps(state, updated(other, before=state)) == {*steps_of(state)}
 
 
+@pytest.mark.parametrize(
+    ("folder", "flag", "stored"),
+    [(".", "keys/a", "keys/a"), ("home", ".ssh/a", "~/.ssh/a"), ("sub", "~/a", "~/a")],
+)
+def test_the_key_file_of_a_program_serves_its_bastion_too(folder, flag, stored, monkeypatch):
+    gate = Login("gate", 22, "hop", host_key="ssh-ed25519 BBBB", agent=True)
+    before = updated(with_logins(cluster(1), lambda own: replace(own, bastion=gate)))
+    Path(folder).mkdir(exist_ok=True)
+    monkeypatch.chdir(folder)
+    state = switched(before, flags=("--to", "openssh", "--ssh-key", flag))
+    login = from_export(state).instances["etcd-1"].claimed_with
+    assert (login.key_file, login.bastion.key_file) == (stored, stored)
+
+
 def test_an_alias_and_a_personal_jump_go_back_to_the_configuration():
     text = "Host 10.10.10.10\nHostName inner\nPort 2200\nUser admin\nProxyJump hop@gate\n"
     (Path.home() / ".ssh" / "config").write_text(text)

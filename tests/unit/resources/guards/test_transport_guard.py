@@ -94,6 +94,12 @@ def test_the_words_name_the_command_and_the_way_back():
     assert '`ssh.transport="openssh"`' in words
 
 
+def test_the_command_for_a_program_has_its_key_file():
+    wanted = replace(with_openssh(BUILTIN, key_file="keys/a b"), terms=Terms.ARGUMENTS)
+    problem = of_component(from_export(updated(BUILTIN)), wanted, "prod")
+    assert "--cluster etcd --ssh-key 'keys/a b'`" in str(problem)
+
+
 def test_a_deletion_that_would_fail_does_not_advise_relogin():
     failed = OutdatedLogin(login=OPENSSH.instances[1].node.login, reason="denied", needed_by=["a"])
     plan = plan_stack(from_export(updated(OPENSSH)), Configuration((OPENSSH,), ()), NOW)
