@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from dev import released
-from dev.bench import bare, distance, machine, paired, ratios
+from dev.bench import bare, distance, machine, paired, ratios, transports
 from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.defrag import defragment, measure_defrag
@@ -111,7 +111,7 @@ def _instead(arguments: argparse.Namespace) -> str:
     if arguments.defrag:
         with _site() as site:
             return measure_defrag(site, arguments.defrag)
-    single = arguments.adoption or arguments.servers or arguments.scopes
+    single = arguments.adoption or arguments.servers or arguments.scopes or arguments.transports
     if not (single or arguments.fleet or arguments.against):
         return ""
     with _site() as site:
@@ -122,6 +122,8 @@ def _instead(arguments: argparse.Namespace) -> str:
             text = measure_servers(site, arguments.runs)
         elif arguments.scopes:
             text = measure_scopes(site, arguments.runs, say, arguments.against or "")
+        elif arguments.transports:
+            text = transports.compare(site, arguments.runs, say)
         elif arguments.fleet:
             text = fleet(site, arguments.fleet, arguments.runs, say, arguments.against or "")
         else:
@@ -189,6 +191,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("SERVERS")),
         help="measure only an update without a change, with six database servers and with none",
+    )
+    parser.add_argument(
+        "--transports",
+        action="store_true",
+        default=bool(os.environ.get("TRANSPORTS")),
+        help="measure only a create of three members, with each SSH transport in turn",
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()

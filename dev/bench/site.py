@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any
 
 import yaml
@@ -33,6 +34,8 @@ class Site:
 
     omitted: Sequence[str] = ()
     """Variables of the project's stacks that `configure` leaves out."""
+    settings: Mapping[str, str] = MappingProxyType({})
+    """Settings that `configure` writes beside the inventory."""
 
     def __init__(self, lab: Lab, directory: Path, release: str = "") -> None:
         """`directory` is empty, and removed after the measurement.
@@ -86,7 +89,7 @@ class Site:
             group["vars"] = kept | changed
             for seq, variables in (hosts or {}).items():
                 group["hosts"][self.lab.address(seq - 1)] = {"etcd_seq": seq, **variables}
-        self.stack.write({"inventory": inventory, **self._ca})
+        self.stack.write({"inventory": inventory, **self.settings, **self._ca})
         return inventory
 
     def configure_fleet(

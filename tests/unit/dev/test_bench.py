@@ -5,11 +5,12 @@ from collections import defaultdict
 import pytest
 
 from dev import released
-from dev.bench import fleet, paired, ratios
+from dev.bench import fleet, paired, ratios, transports
 from dev.bench.fleet import Plan
 from dev.bench.report import as_text
 from dev.bench.table import spread, table
 from dev.clients.writes import longest_gap, lost
+from etcd_component.model.login import Transport
 
 
 def test_the_longest_gap_is_found_in_unsorted_acknowledgements() -> None:
@@ -115,3 +116,20 @@ def test_a_release_or_any_commit_can_be_compared() -> None:
     assert released.commit_of("0.2") == released.commit_of("3084fbe") != released.commit_of("HEAD")
     with pytest.raises(LookupError, match=r"cannot find 0\.0 .* one of the releases 0\.1, "):
         released.commit_of("0.0")
+
+
+def test_transports_are_compared_within_each_run() -> None:
+    def run(near: float, far: float, factor: float) -> transports.Figures:
+        seconds = {0: near, 40: far}
+        return {
+            (delay, each): seconds[delay] * (factor if each is Transport.OPENSSH else 1)
+            for delay in seconds
+            for each in Transport
+        }
+
+    lines = transports.as_text([run(10, 20, 0.5), run(30, 40, 1.5)]).splitlines()
+    assert [" ".join(line.split()) for line in lines] == [
+        "three members builtin openssh openssh / builtin",
+        "create 20 (10-30) s 25 (5.0-45) s 1.0 (0.50-1.5) x",
+        "create, 40 ms away 30 (20-40) s 35 (10-60) s 1.0 (0.50-1.5) x",
+    ]
