@@ -35,10 +35,7 @@ class Reader:
         self.environment = user_environment(lab, home, etcdctl.parent)
         # OpenSSH ignores $HOME.
         programs.mkdir()
-        (directory / "ssh").write_text(
-            f"IdentityFile {home}/.ssh/id_ed25519\nUserKnownHostsFile {home}/.ssh/known_hosts\n"
-        )
-        options = f"-F {directory / 'ssh'}"
+        options = f"-F {home}/.ssh/config"
         for name in ("ssh", "scp"):
             (programs / name).write_text(f'#!/bin/sh\nexec {shutil.which(name)} {options} "$@"\n')
             (programs / name).chmod(0o755)
