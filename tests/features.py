@@ -55,6 +55,7 @@ FEATURES = {
         "the monitor, with labels, alerts and dashboards", ("set up monitoring",)
     ),
     "on-call": Feature("the commands for the person on call"),
+    "openssh": Feature("the system's `ssh` as transport, through proxies and with certificates"),
     "other-units": Feature("systemd units that depend on ours, or have their names"),
     "package": Feature("the installed package, without a checkout"),
     "patroni": Feature(
