@@ -30,7 +30,7 @@ class RecordedMachine:
     is_server: bool = False
 
 
-class Switch:
+class StateConversion:
     """The steps and servers of some components that do not have the `wanted` transport yet."""
 
     def __init__(

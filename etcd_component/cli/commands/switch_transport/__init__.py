@@ -19,7 +19,7 @@ from etcd_component.observe.connections import switched_logins
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import paths
 from etcd_component.state import backend, integrity
-from etcd_component.state.switching import RecordedMachine, Switch
+from etcd_component.state.switching import RecordedMachine, StateConversion
 
 _UNCHANGED = "No changes were made"
 
@@ -31,7 +31,7 @@ def run(stack: str, to: str | None, cluster: str | None, **flags: Any) -> None:
     configuration = source.configuration()
     wanted, components = _wanted(configuration, to), _components(source, cluster)
     deployment = source.exported["deployment"]
-    switch = Switch(deployment, components, wanted)
+    switch = StateConversion(deployment, components, wanted)
     if not (machines := switch.machines):
         terminal.show(f"all steps use the transport {wanted} already; nothing to convert")
         return

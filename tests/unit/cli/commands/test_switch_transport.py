@@ -19,7 +19,7 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.ssh import LoginSettings, client, config
 from etcd_component.state import formats, integrity, steps
 from etcd_component.state.decoding.stack import from_export
-from etcd_component.state.switching import Switch
+from etcd_component.state.switching import StateConversion
 from etcd_component.state.values import as_secret, revealed
 from tests.sshd import make_key
 from tests.unit.cli.stacks import run
@@ -348,7 +348,7 @@ def test_the_state_of_a_release_goes_there_and_back(release):
         step["inputs"]["connection"] = step["outputs"]["connection"] = as_secret(connection)
 
     def converted(deployment, wanted, change):
-        pending = Switch(deployment, ["etcd", ""], wanted)
+        pending = StateConversion(deployment, ["etcd", ""], wanted)
         return {"resources": pending.converted({e: change(e.login) for e in pending.machines})}
 
     there = converted(state["deployment"], Transport.OPENSSH, openssh_login)
