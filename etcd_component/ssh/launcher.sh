@@ -32,8 +32,11 @@ key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
 
 # ssh passes this file on to the hops of a ProxyJump, but none of its options. The first value of a keyword counts.
 printf 'Include "%s"\n' "$work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$work/last" "$work/share" >"$work/config"
+# ProxyJump would refuse a bastion that is the machine itself. The variable keeps the command equal in all runs.
+export ETCD_SSH_BASTION="$work/bastion"
+jump=${via:+"-oProxyCommand=ssh -F \$ETCD_SSH_BASTION ${via_port:+-p $via_port }-W '[%h]:%p' -- '$via'"}
 # shellcheck disable=SC2086 # lists of words
-dial() { $detached ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+-J "[$via]${via_port:+:$via_port}"} $forced "$@"; }
+dial() { $detached ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+"$jump" -oProxyUseFdpass=no} $forced "$@"; }
 look() { seen=$(dial -TG -- "$host" </dev/null) || fail "the SSH configuration of $host is invalid"; }
 value() { printf '%s\n' "$seen" | sed -n "s/^$1 //p"; }
 look
@@ -43,9 +46,10 @@ if [ -z "$user" ] && me=$(id -un) && [ "$me" != root ] && [ "$(value user)" = "$
 	[ "$(value user)" = "$me" ] || user=root
 	look
 fi
-user=$(value user) proxy=$(value 'proxy[jc][a-z]*')
+# A person may export `proxy` for their ProxyCommand, so no variable here has that name.
+user=$(value user) relay=$(value 'proxy[jc][a-z]*')
 # A hop gets 10 s, so its failure is reported before this limit ends.
-[ -z "$proxy" ] || seconds=$((seconds + 15))
+[ -z "$relay" ] || seconds=$((seconds + 15))
 
 # trust HOP NAME PIN: the options with which a hop is accepted only with its pinned host key.
 trust() {
@@ -69,19 +73,20 @@ done
 
 # A connection is shared only among runs with the same pins, configuration and agent.
 socket() { sum=$(echo "$* $via_user $via_key $via_pin ${HOME:-} ${SSH_AUTH_SOCK:-}" | cksum) && echo "$own/${sum%% *}-%C"; }
-printf '%s\n' BatchMode=yes LogLevel=INFO ConnectTimeout=10 ServerAliveInterval=2 ServerAliveCountMax=30 >"$work/first"
-printf '%s\n' 'SendEnv -*' "ControlPath $(socket "$proxy")" >"$work/last"
+printf '%s\n' BatchMode=yes LogLevel=INFO ConnectTimeout=10 ServerAliveInterval=2 ServerAliveCountMax=30 "$(if_known stdinnull=no)" >"$work/first"
+printf '%s\n' 'SendEnv -*' "ControlPath $(socket "$relay")" >"$work/last"
 printf '%s\n' ControlMaster=auto ControlPersist=5 >"$work/share"
 if [ -n "$via" ]; then
+	# The person's own sharing would keep the connection for longer, and hide the host key from a first use.
 	# shellcheck disable=SC2046 # a list of words
-	printf '%s\n' "Match originalhost $via" "ControlPath $(socket "$proxy")" $(trust bastion "$via_name" "$via_pin") \
-		${via_user:+"User \"$via_user\""} ${via_key:+"IdentityFile \"$via_key\""} >>"$work/first"
-	printf '%s\n' "Match originalhost $via" 'User root' >>"$work/last"
+	printf '%s\n' "Match originalhost $via" "Include $work/share" ControlMaster=no ControlPersist=no "ControlPath $(socket "$relay")" \
+		$(trust bastion "$via_name" "$via_pin") ${via_user:+"User \"$via_user\""} ${via_key:+"IdentityFile \"$via_key\""} \
+		'Match all' "Include $work/config" "Match originalhost $via" 'User root' >"$work/bastion"
 fi
 forced="-T $forced -oControlPath=$(socket "$name $pin $seen")"
-where="$user@$host port $(value port)${proxy:+ through a proxy}"
+where="$user@$host port $(value port)${relay:+ through a proxy}"
 # Only at this level does every ssh report a closed proxy, which tells a hop's failure from the machine's.
-level=${proxy:+-oLogLevel=INFO}
+level=${relay:+-oLogLevel=INFO}
 
 # Log in first, so that a retry never repeats the line, and the shared connection holds none of its streams.
 if [ -n "$learn" ]; then
@@ -90,14 +95,14 @@ if [ -n "$learn" ]; then
 elif ! dial -O check -- "$host" </dev/null >/dev/null 2>&1; then
 	# A shared connection hides what its proxy prints, so with a proxy only the first attempt shares.
 	share='-oControlMaster=auto -oControlPersist=30'
-	for pause in ${proxy:+0} $pauses last; do
+	for pause in ${relay:+0} $pauses last; do
 		# The shared proxy must outlive a line's process group. A mere login has a session of its own already.
 		# shellcheck disable=SC2086,SC2030 # a list of words; only for this attempt
 		(detached=${1:+$(command -v setsid)} forced="$level $forced"; dial $share -- "$host" 'exit 0') </dev/null >/dev/null 2>"$work/log"
 		[ $? = 255 ] || break
 		log=$(cat "$work/log")
-		[ -z "$proxy" ] || share='-oControlMaster=no -oControlPersist=no'
-		case $pause${proxy:+ proxy }$log in
+		[ -z "$relay" ] || share='-oControlMaster=no -oControlPersist=no'
+		case $pause${relay:+ proxy }$log in
 		last* | *'Permission denied ('* | *'Too many auth'* | *'Host key verif'* | ?' proxy '*'during banner'*)
 			printf '%s\n' "$log" >&2 && fail "no login as $where"
 			;;

@@ -2,6 +2,7 @@
 
 import getpass
 import os
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -184,6 +185,53 @@ def test_a_first_use_learns_both_host_keys(configure, login):
         assert client.run_command(node, "true", b"", NEVER)[0] == 0
         learned = node.with_host_keys(first)
     assert learned.host_key == learned.bastion.host_key == login.host_key
+
+
+def test_personal_sharing_hides_no_bastion_from_a_first_use(configure, login):
+    configure("ControlMaster auto\nControlPersist 20")
+    unpinned = replace(login, host_key=None, first_use=True)
+    for host in ("one", "two"):
+        first = replace(unpinned, host=host, bastion=replace(unpinned, host="gate"))
+        with client.prepared(first) as node:
+            assert client.run_command(node, "true", b"", NEVER)[0] == 0
+            assert node.with_host_keys(first).bastion.host_key == login.host_key
+
+
+def test_a_node_may_be_the_stacks_bastion(configure, login, server):
+    configure()
+    node = replace(login, host="127.0.0.1", port=server.port)
+    assert connection(replace(node, bastion=node))
+
+
+def test_the_bastions_user_is_not_that_of_a_node_with_its_name(configure, login):
+    configure()
+    done = step(replace(login, bastion=replace(login, user="nobody")), "true")
+    assert done.stderr.startswith("nobody@")
+    assert "no login as root@node" in done.stderr
+
+
+@pytest.mark.parametrize("option", ["StdinNull yes", "ProxyUseFdpass yes"])
+def test_no_personal_option_breaks_the_stacks_bastion(configure, login, option):
+    configure(option)
+    assert connection(replace(login, bastion=replace(login, host="gate")))
+
+
+@pytest.mark.parametrize("shell", ["sh", "fish", "tcsh"])
+def test_any_local_shell_reaches_a_bastion_with_an_ipv6_address(
+    configure, login, folder, monkeypatch, shell
+):
+    monkeypatch.setenv("SHELL", shutil.which(shell))
+    configure()
+    gate = replace(login, host="::1")
+    assert connection(replace(login, bastion=gate))
+    wrong = replace(login, bastion=replace(gate, host_key=public(folder / "ca")))
+    assert "Host key for bastion has changed" in step(wrong, "true").stderr
+
+
+def test_a_proxy_command_gets_the_persons_variable_proxy(configure, login, monkeypatch):
+    monkeypatch.setenv("proxy", "squid:3128")
+    configure("ProxyCommand sh -c 'echo $proxy >&2'")
+    assert step(login, "true").stderr.splitlines()[0] == "squid:3128"
 
 
 def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monkeypatch):
