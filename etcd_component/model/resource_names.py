@@ -91,15 +91,17 @@ def owner_of(name: str, step: Step) -> str:
     return "" if owner == name else owner
 
 
-def is_step_of(cluster: str, name: str) -> bool:
+def is_step_of(cluster: str, name: str, services: Iterable[Service]) -> bool:
     """Return whether a cluster may have a step of that name, for itself or for an instance."""
     rest = name.removeprefix(f"{cluster}-")
-    return rest != name and bool(re.fullmatch(r"\d+-[a-z-]+|access|declared|(role|user)-.+", rest))
+    steps = "|".join([*get_args(Step), *(each.name for each in services)])
+    pattern = rf"\d+-({steps})|access|declared|(role|user)-.+"
+    return rest != name and bool(re.fullmatch(pattern, rest))
 
 
 def is_step_of_monitor(name: str) -> bool:
     """Return whether the monitor may have a step of that name."""
-    return name.startswith(f"{MONITOR}-") and any(owner_of(name, each) for each in get_args(Step))
+    return any(owner_of(name, each).startswith(f"{MONITOR}-") for each in get_args(Step))
 
 
 def transport(component: str) -> str:

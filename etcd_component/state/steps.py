@@ -14,6 +14,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine, Transport
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive, with_sudo
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.ssh import DEFAULT_PORT, Login, launcher
 from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
 
@@ -67,7 +68,7 @@ def by_component(
             if resource_names.is_step_of_monitor(name):
                 yield "", step
         elif resource_types.PACKAGE in urn:
-            owners = (each for each in clusters if resource_names.is_step_of(each, name))
+            owners = (each for each in clusters if resource_names.is_step_of(each, name, SERVICES))
             if cluster := next(owners, ""):
                 yield cluster, step
 

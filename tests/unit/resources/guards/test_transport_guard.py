@@ -67,12 +67,21 @@ def test_one_step_of_a_removed_instance_is_enough():
     assert not of_component(from_export(without(state, "etcd-2-login")), OPENSSH, "prod")
 
 
-def test_other_clusters_and_a_programs_own_children_do_not_count():
+@pytest.mark.parametrize("name", ["etcd-smoke", "etcd-1-smoke"])
+def test_other_clusters_and_a_programs_own_children_do_not_count(name):
     state = updated(OPENSSH, cluster(1, name="etcd-x"))
     kind = "command:remote:Command"
-    own = {"urn": f"urn:pulumi:test::etcd::{resource_types.CLUSTER}${kind}::etcd-smoke"}
+    own = {"urn": f"urn:pulumi:test::etcd::{resource_types.CLUSTER}${kind}::{name}"}
     state["deployment"]["resources"].append(own | {"type": kind})
     assert of_component(from_export(state), OPENSSH, "prod") is None
+
+
+def test_a_programs_own_child_of_the_monitor_does_not_count():
+    monitor, kind = with_openssh(MONITOR), "command:remote:Command"
+    state = updated(BUILTIN, monitor=monitor)
+    own = {"urn": f"urn:pulumi:test::etcd::{resource_types.MONITOR}${kind}::monitor-dashboards"}
+    state["deployment"]["resources"].append(own | {"type": kind})
+    assert of_component(from_export(state), monitor, "prod") is None
 
 
 def test_the_nodes_of_a_cluster_have_one_transport():
