@@ -79,8 +79,8 @@ def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) 
     """
     reason = problem(recorded)
     kind = failures.kind_of(reason)
-    if recorded.uses_openssh:  # The person's own configuration cures it, and no other login.
-        return reason if kind in {Kind.DENIED, Kind.HOST_KEY, Kind.SUDO} else ""
-    if kind is Kind.DENIED or (reason and successor(recorded, today, state)):
+    # With OpenSSH, the person's own keys cure a denial unless the stack's settings have changed.
+    has_wrong_key = kind is Kind.DENIED and not recorded.uses_openssh
+    if has_wrong_key or (reason and successor(recorded, today, state)):
         return reason.problem if isinstance(reason, failures.Failure) else reason
-    return reason if kind in {Kind.HOST_KEY, Kind.SUDO} else ""
+    return reason if kind in {Kind.DENIED, Kind.HOST_KEY, Kind.SUDO} else ""

@@ -16,6 +16,7 @@ from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.state.ssh_logins import OTHER_KEY, as_logged_in, relogin_result
+from tests.unit.helpers.state.transports import updated, with_openssh
 
 DENIED = failure("admin@host: Permission denied (publickey)", kind=Kind.DENIED)
 SILENT = "Connection timed out"
@@ -57,6 +58,18 @@ def test_a_deleted_line_names_relogin_and_passes_after_it(change):
     assert refusal(after, model) == ""
     (claim,) = (r for r in after["deployment"]["resources"] if r["urn"].endswith("::etcd-2-node"))
     assert login_of(claim["outputs"]) == replace(node("10.10.10.11").login, **change)
+
+
+@pytest.mark.parametrize(
+    ("values", "reason"), [({"port": 2222}, SILENT), ({"user": "ops"}, DENIED)]
+)
+def test_with_openssh_a_changed_setting_needs_an_update_before_the_removal(
+    monkeypatch, values, reason
+):
+    monkeypatch.setattr(logins, "problem", lambda each: reason * (replace(each, **values) != each))
+    before, smaller = updated(with_openssh(cluster(2))), with_openssh(cluster(1), **values)
+    assert "update once without the removal first" in refusal(before, smaller)
+    assert refusal(updated(with_openssh(cluster(2), **values), before=before), smaller) == ""
 
 
 def test_backups_that_are_turned_off_are_a_deletion_too(change):
