@@ -312,6 +312,12 @@ def test_going_back_from_a_ca_needs_a_plain_host_key(is_known, tmp_path):
     assert (status, logins) == ((0, [expected]) if is_known else (1, []))
 
 
+def test_a_programs_monitor_with_a_dns_name_is_converted():
+    state = updated(BUILTIN, monitor=Monitor(node("watch.example.com")))
+    after = switched(state, flags=("--to", "openssh", "--cluster", "monitor"))
+    assert from_export(after).transports == {"etcd": {Transport.BUILTIN}, "": {Transport.OPENSSH}}
+
+
 def test_one_cluster_is_converted_with_its_servers_and_dependents():
     hosts = Delivery((node("10.10.10.60"),))
     pg = Client("pg", "generic", Permission("readwrite", "prefix", "/pg/"), delivery=hosts)
