@@ -34,7 +34,7 @@ key=${key:+$(found "$key")} via_key=${via_key:+$(found "$via_key")}
 printf 'Include "%s"\n' "$work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$work/last" "$work/share" >"$work/config"
 # ProxyJump would refuse a bastion that is the machine itself. The variable keeps the command equal in all runs.
 export ETCD_SSH_BASTION="$work/bastion"
-jump=${via:+"-oProxyCommand=ssh -F \$ETCD_SSH_BASTION ${via_port:+-p $via_port }-W '[%h]:%p' -- '$via'"}
+jump="-oProxyCommand=ssh -F \$ETCD_SSH_BASTION ${via_port:+-p $via_port }-W '[%h]:%p' -- '$via'"
 # shellcheck disable=SC2086 # lists of words
 dial() { $detached ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+"$jump" -oProxyUseFdpass=no} $forced "$@"; }
 look() { seen=$(dial -TG -- "$host" </dev/null) || fail "the SSH configuration of $host is invalid"; }
