@@ -37,7 +37,7 @@ export ETCD_SSH_BASTION="$work/bastion"
 jump="-oProxyCommand=ssh -F \$ETCD_SSH_BASTION ${via_port:+-p $via_port }-W '[%h]:%p' -- '$via'"
 # shellcheck disable=SC2086 # lists of words
 dial() { $detached ssh -F "$work/config" ${port:+-p "$port"} ${user:+-l "$user"} ${key:+-i "$key"} ${via:+"$jump" -oProxyUseFdpass=no} $forced "$@"; }
-look() { seen=$(dial -TG -- "$host" </dev/null) || fail "the SSH configuration of $host is invalid"; }
+look() { seen=$(dial -TG -- "$host" </dev/null 2>"$work/log") || { cat "$work/log" >&2; fail "the SSH configuration of $host is invalid"; }; }
 value() { printf '%s\n' "$seen" | sed -n "s/^$1 //p"; }
 look
 # ssh's default is the local name, and ours is root. Only a second pass shows whether the configuration names a user.
@@ -123,13 +123,15 @@ esac
 rm -f "$work/share"
 # shellcheck disable=SC2031 # the value from before the attempts
 forced="$options $forced"
+# The state records a step's stderr, and ssh's warnings name personal files. So its log is shown only after a failure.
+[ -n "$learn" ] || forced="-E$work/said $forced"
 # Ctrl-C kills this shell alone. The subshell lets the line finish, and still cleans up.
 (
 	[ -n "$learn" ] || trap 'rm -rf "$work"' EXIT
 	dial -oControlMaster=no -oControlPersist=no -- "$host" "$before$line"
-) || {
 	status=$?
 	[ $status = 255 ] || exit $status
 	[ -z "$learn" ] || fail "no login as $where"
+	cat "$work/said" >&2
 	fail "the connection as $where was lost"
-}
+)

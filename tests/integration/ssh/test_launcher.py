@@ -47,6 +47,14 @@ def test_no_personal_option_alters_a_step(configure, login, tmp_path, monkeypatc
     assert [path.name for path in tmp_path.iterdir()] == ["a home"]
 
 
+def test_warnings_about_a_personal_file_stay_out_of_a_steps_output(configure, login):
+    file = configure("RSAAuthentication yes\nLogVerbose *")
+    own = subprocess.run(["ssh", "-GF", file, "node"], capture_output=True, text=True, check=True)
+    assert str(file) in own.stderr
+    done = step(login, "echo ran")
+    assert (done.stdout, done.stderr) == ("ran\n", "")
+
+
 @pytest.mark.parametrize("hop", ["node", "bastion"])
 def test_no_personal_option_weakens_a_pin(configure, login, folder, tmp_path, hop):
     file = configure(
