@@ -20,7 +20,7 @@ from etcd_component.status.collect import desired, members, nodes, relay
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.witnesses import witnesses
 from etcd_component.status.results import Observation, Report
-from etcd_component.status.survey import query_members
+from etcd_component.status.survey import query_members, ssh_ports
 
 SECONDS: Final = 4.0
 """Limit of the whole observation, unless the rest of the preview takes longer."""
@@ -93,7 +93,8 @@ class DriftObserver:
             for member in observation.cluster.members
             if member.name in self._node_threads
         }
-        return replace(observation, facts=facts, time=time.time())
+        ports = ssh_ports(observation.cluster, facts)
+        return replace(observation, facts=facts, ssh_ports=ports, time=time.time())
 
     def _inspect_node(self, instance: Instance) -> None:
         login, directory = instance.node.login, Path(self._directory.name) / instance.name

@@ -95,14 +95,11 @@ NOT_ROOT = failure(
 
 
 def open_port(port: int) -> str:
-    """Return what to do about the SSH port of a machine that runs, but cannot be reached.
-
-    Port 0 is each person's own, for which the command gets a placeholder.
-    """
+    """Return what to do about the SSH port of a machine that runs, but cannot be reached."""
     return (
         "check its sshd, its firewall and the route to it. If it has `ufw limit`, which rejects the"
         " sixth connection within 30 s, run `ufw prepend allow proto tcp from ADDRESS to any port"
-        f" {port or 'SSH_PORT'}` there, with the address that your logins come from"
+        f" {port}` there, with the address that your logins come from"
     )
 
 

@@ -8,6 +8,7 @@ from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.witnesses import with_silent_machines, witnesses
@@ -84,6 +85,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
             is_unlisted=listed is not None and entry is None,
             ssh_failure=answer if isinstance(answer, Failure) else None,
             reached_by=witnesses(name, observation.facts),
+            ssh_port=observation.ssh_ports.get(name, DEFAULT_PORT),
         )
 
     unmatched = list(listed or ())

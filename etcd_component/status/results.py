@@ -19,6 +19,7 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.shared.values import times
+from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
@@ -144,6 +145,8 @@ class Observation:
     """The node of each instance here has refused a step of the last update with this message."""
     servers: ServerReports = field(default_factory=dict)
     """What the clients with `hosts` have. It is empty without SSH, and in a preview."""
+    ssh_ports: Mapping[str, int] = field(default_factory=dict)
+    """This person's SSH port for each instance whose inspection has failed."""
 
     @property
     def inspected(self) -> dict[str, Facts]:
@@ -179,6 +182,8 @@ class Row:
     """The failure that prevented the node's inspection; None if the machine may be down."""
     reached_by: tuple[str, ...] = ()
     """The nodes of these instances can connect to the member."""
+    ssh_port: int = DEFAULT_PORT
+    """The port on which the inspection of its node has failed."""
 
     @property
     def name(self) -> str:

@@ -63,9 +63,8 @@ def _inspect_cluster(
     if cluster.missing:
         silent = _without_login(cluster) if over_ssh else {}
         refusals = _refusals(_of_unformed(cluster, silent)) if over_ssh else {}
-        return analyze(
-            Observation(cluster, {}, ClusterStatus(), silent, time.time(), refusals=refusals)
-        )
+        seen = Observation(cluster, {}, ClusterStatus(), silent, time.time(), refusals=refusals)
+        return analyze(replace(seen, ssh_ports=ssh_ports(cluster, silent)))
     tls = members.client_context(cluster, directory)
     facts: dict[str, Facts | str] = {}
     tunnels: dict[str, Dial] = {}
@@ -108,6 +107,7 @@ def _inspect_cluster(
         former,
         _refusals(facts),
         visited,
+        ssh_ports(cluster, facts),
     )
     report = analyze(seen)
     reading = _scopes(seen, has_quorum=report.has_quorum)
@@ -137,6 +137,12 @@ def _scopes(seen: Observation, *, has_quorum: bool) -> ScopesReading:
     if reading.error and not has_quorum:
         return stored_scopes.read(seen.cluster, seen.inspected) or reading
     return scopes.without_kubernetes(reading, seen.cluster)
+
+
+def ssh_ports(cluster: DesiredCluster, facts: Mapping[str, Facts | str]) -> dict[str, int]:
+    """Return this person's SSH port for each instance whose inspection has failed."""
+    failed = (each for each in cluster.members if isinstance(facts.get(each.name), str))
+    return {each.name: route.effective(each.login).port for each in failed if each.login}
 
 
 def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:

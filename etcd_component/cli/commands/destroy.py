@@ -30,7 +30,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.ssh import Login, failures, own_values
+from etcd_component.ssh import Login, failures, route
+from etcd_component.ssh.failures import Kind
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.editing import Uninstall
@@ -187,8 +188,10 @@ def _say_what_runs(
     previous: StackRecord, uninstalls: Sequence[Uninstall], failed: Mapping[str, tuple[str, str]]
 ) -> None:
     """Name the machines that only seem to be down, before the user agrees to skip them."""
-    silent = {name for name, (_, reason) in failed.items() if not failures.kind_of(reason)}
-    ports = {each.login.host: _port(each.login) for each in uninstalls if each.owner in silent}
+    kinds = {name: failures.kind_of(reason) for name, (_, reason) in failed.items()}
+    silent = {name for name, kind in kinds.items() if kind in {None, Kind.UNCLEAR}}
+    tried = {each.login for each in uninstalls if each.owner in silent}
+    ports = dict(sorted((login.host, route.effective(login).port) for login in tried))
     signs = for_each(partial(signs_of_life.of_machine, previous), [*ports])
     for (host, port), sign in zip(ports.items(), signs, strict=True):
         if sign:
@@ -196,10 +199,6 @@ def _say_what_runs(
                 f"The machine {host} runs ({sign}), and would keep its etcd and its data if it were"
                 f" skipped. Fix: {failures.open_port(port)}."
             )
-
-
-def _port(login: Login) -> int:
-    return login.port or own_values.resolved(login)[1]
 
 
 def _say_what_went_away(
@@ -211,7 +210,8 @@ def _say_what_went_away(
     for login, is_gone in zip(machines.values(), gone, strict=True):
         if not is_gone:
             continue
-        mend = f"{failures.open_port(_port(login))}. Then run `etcd-cluster destroy {stack}` again"
+        port = route.effective(login).port
+        mend = f"{failures.open_port(port)}. Then run `etcd-cluster destroy {stack}` again"
         if sign := signs_of_life.of_machine(previous, login.host):
             terminal.say(
                 f"The machine {login.host} runs ({sign}), but SSH failed during the destroy."

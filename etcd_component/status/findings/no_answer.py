@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
-from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.failures import open_port
 from etcd_component.status.results import ClusterView, Finding, Row
 
@@ -97,10 +96,9 @@ def _mend_login(row: Row, ssh_error: str) -> Remedy:
     if row.ssh_failure:
         words = f"check the SSH login to {row.name}: {ssh_error}"
     else:
-        port = row.declared.login.port if row.declared and row.declared.login else DEFAULT_PORT
         words = (
             f"check the SSH login to {row.name} (see `etcd-cluster help state/ssh-logins`). Its"
-            f" machine runs, so {open_port(port)}"
+            f" machine runs, so {open_port(row.ssh_port)}"
         )
     return Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.advice.remedy import Action
+from etcd_component.cli.commands import destroy
 from etcd_component.model.login import AUTHORITY, OWN_PORT, OWN_USER, Login, Transport
 from etcd_component.observe.connections import logins
 from etcd_component.shared.diagnosis.links import ANSWERED, DROPPED, REFUSED, Link, Network
@@ -15,9 +16,10 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh import dial, plugin_errors, route, tools
 from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.state.editing import Uninstall
 from etcd_component.status import survey
 from etcd_component.status.analysis import analyze
-from etcd_component.status.collect import members
+from etcd_component.status.collect import members, signs_of_life
 from etcd_component.status.collect.nodes import failure_reason
 from etcd_component.status.triage import fix
 from tests.unit.status.observations import off, plain_certificates, with_facts
@@ -115,6 +117,28 @@ def test_only_other_nodes_show_a_dead_machine_behind_a_proxy(well, name, outcome
     seen = with_facts(off(well, 3), 1, readings=Readings(network=Network(links)))
     steps = fix.steps_of(analyze(replace(seen, facts={**seen.facts, "etcd-3": reason(name)})))
     assert (steps[0].action is Action.START_MACHINE) is is_dead
+
+
+def test_the_status_names_the_persons_port(well, configure):
+    configure("Port 2222")
+    first, *others = well.cluster.members
+    cluster = replace(well.cluster, members=(replace(first, login=LOGIN), *others))
+    facts = {**well.facts, first.name: reason("machine down")}
+    ports = survey.ssh_ports(cluster, facts)
+    (finding,) = analyze(replace(well, cluster=cluster, facts=facts, ssh_ports=ports)).findings
+    assert "to any port 2222`" in finding.remedy.steps[0].words
+
+
+@pytest.mark.parametrize(
+    ("name", "is_named"), [("proxy exits", True), ("machine down", True), ("denied", False)]
+)
+def test_a_destroy_names_a_silent_machine_that_runs(configure, monkeypatch, capsys, name, is_named):
+    configure("Port 2222")
+    monkeypatch.setattr(signs_of_life, "of_machine", lambda *_: "it answers")
+    uninstall = Uninstall(urn="urn", owner="etcd-1", login=LOGIN)
+    destroy._say_what_runs(None, [uninstall], {"etcd-1": ("node", reason(name))})
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert ("node runs (it answers)" in said, "any port 2222`" in said) == (is_named, is_named)
 
 
 @pytest.mark.parametrize(
