@@ -29,7 +29,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.lab import Lab, base, keys, network
 from dev.lab.shell import run
 from dev.nodes import network_faults, tunnel
-from dev.nodes.inspection import shell
+from dev.nodes.inspection import forget_neighbours, shell
 from dev.nodes.login_faults import changed
 from etcd_component.etcd_api.connection import dial
 
@@ -255,6 +255,8 @@ def behind_proxies(
     directory.mkdir(mode=0o700)
     proxied = ProxiedLab(lab, directory, how, accepts_lab_key)
     try:
+        # The bastions of an earlier test had these addresses, but other network cards.
+        forget_neighbours(lab)
         lab.up_with_system(base.NODES, OUTER, INNER)
         with proxied.enclosed():
             yield proxied
