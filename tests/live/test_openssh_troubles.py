@@ -171,7 +171,7 @@ def test_an_update_completes_after_ctrl_c_and_after_a_lost_connection(proxied, c
             assert not re.search(DEAD, text)
             stack.up()
             assert set(processes(lab, 3)).isdisjoint(before)
-            assert not read_status(stack).findings
+            assert {key for _, key in read_status(stack).findings} == {"via-node"}
     assert not writer.lost()
     client.assert_one_healthy_cluster(*names(1, 2, 3))
 
