@@ -49,8 +49,8 @@ def run(stack: str, to: str | None, cluster: str | None, **flags: Any) -> None:
     if wanted is Transport.OPENSSH:
         terminal.show(
             "That copy and the history of the backend still hold any private key that the former"
-            " logins had. Replace such a key on the machines, and delete the copy after the next"
-            " update"
+            " logins had. Replace such a key on the machines. Do not commit the copy, and delete it"
+            " after the next update"
         )
 
 
