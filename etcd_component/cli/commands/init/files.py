@@ -25,6 +25,8 @@ from etcd_component.ssh import paths
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so that they are no real machine's."""
 
+_IGNORED = "venv/\n__pycache__/\n*-before-switch-*.json\n"
+"""The last is the state that `switch-transport` saves, which may hold a private key."""
 _PROJECT = """\
 name: {name}
 description: etcd clusters on plain Linux machines
@@ -220,7 +222,7 @@ def _url(source: str) -> str:
 def _write(folder: Path, files: dict[str, str]) -> None:
     if taken := [name for name in (*files, "Pulumi.yml") if lexists(folder / name)]:
         raise ReportedError(f"{folder} has {', '.join(taken)} already; choose another directory")
-    ignored = {} if lexists(folder / ".gitignore") else {".gitignore": "venv/\n__pycache__/\n"}
+    ignored = {} if lexists(folder / ".gitignore") else {".gitignore": _IGNORED}
     try:
         (folder / "stacks").mkdir(parents=True, exist_ok=True)
         for name, text in (files | ignored).items():

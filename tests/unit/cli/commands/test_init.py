@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from etcd_component.cli import installation
+from etcd_component.cli.commands import migrate
 from etcd_component.model import releases, tested_versions
 from tests.unit.cli.stacks import run
 
@@ -20,6 +21,13 @@ def test_a_checkout_names_itself_and_an_existing_gitignore_stays(tmp_path):
     tested = ("pulumi", "pulumi-command", "pulumi-tls")
     assert pins == [f"{name}=={metadata.version(name)}" for name in tested]
     assert (tmp_path / ".gitignore").read_text() == "mine"
+
+
+def test_git_ignores_the_state_that_a_switch_of_transport_saves(tmp_path, monkeypatch):
+    assert run("init", tmp_path)[0] == 0
+    monkeypatch.chdir(tmp_path)
+    saved = migrate.save("prod", {}, "switch")
+    assert any(map(saved.match, (tmp_path / ".gitignore").read_text().split()))
 
 
 @pytest.mark.parametrize("name", ["Pulumi.yaml", "Pulumi.yml", "__main__.py", "stacks"])
