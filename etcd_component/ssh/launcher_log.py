@@ -13,10 +13,11 @@ _ENDING: Final = re.compile(
     r"(?P<proxy> through a proxy)?(?P<lost> was lost)?"
 )
 _CLOSINGS: Final = (
-    re.compile(r"Connection (closed|reset) by UNKNOWN port"),
+    re.compile(r"Connection (?:closed|reset) by UNKNOWN port|UNKNOWN port \d+: Broken pipe"),
     re.compile(r"(kex|ssh)_exchange_identification: "),
 )
-"""What an `ssh` prints when its proxy ends. Depending on its version, it prints either or both."""
+"""What an `ssh` prints when its proxy ends. Depending on its version, it prints either or both.
+The pipe is broken if the proxy ends before `ssh` has written its first line."""
 _NO_FORWARDING: Final = re.compile(r"stdio forwarding (request )?failed", re.IGNORECASE)
 _NOISE: Final = re.compile(r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm")
 _LONGEST_QUOTE: Final = 300
