@@ -28,7 +28,9 @@ def test_cluster_behind_proxies_is_created_changed_by_a_colleague_and_destroyed(
     stack = project.stack({"sshTransport": "openssh"} | inventory(lab, 3, etcd_rm_pkg=True))
     stack.environment = first.environment
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text
-    assert users(lab, (*MEMBERS, OUTER, INNER)) == [["admin"]] * 5
+    assert users(lab, MEMBERS) == [["admin"]] * 3
+    # On a busy machine, the other logins may stop waiting for the first one through the bastions.
+    assert [{*each} for each in users(lab, (OUTER, INNER))] == [{"admin"}] * 2
     client = proxied.inside(connect(stack))
     cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
     status = stack.status()

@@ -110,6 +110,19 @@ def test_commands_that_start_at_once_share_one_login(configure, login):
         assert {*pool.map(ask, range(3))} == {connection(login)}
 
 
+def test_machines_behind_a_hop_share_one_login_there(configure, login, tmp_path, monkeypatch):
+    monkeypatch.setattr(sharing, "_BASTION_SECONDS", NEVER)
+    dialled, tunnel = tmp_path / "dialled", "ssh -F ~/.ssh/config -lroot -W %h:%p outer"
+    configure(
+        "Host node*\nProxyJump root@one\n"
+        f"Host one\nProxyCommand sh -c 'echo >>{dialled}; exec {tunnel}'"
+    )
+    logins = [replace(login, host=f"node{number}") for number in range(3)]
+    with ThreadPoolExecutor(3) as pool:
+        assert len({*pool.map(lambda each: sharing.log_in(each, NEVER, NEVER), logins)}) == 3
+    assert dialled.read_text() == "\n"
+
+
 def test_a_hop_asks_nothing(configure, login, tmp_path, monkeypatch):
     askpass = tmp_path / "askpass"
     askpass.write_text(f"#!/bin/sh\ntouch {tmp_path}/asked; echo yes")
@@ -243,7 +256,7 @@ def test_a_proxy_command_gets_the_persons_variable_proxy(configure, login, monke
 
 
 def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monkeypatch):
-    brief = launcher.script().replace("ControlPersist=30", "ControlPersist=2")
+    brief = launcher.script().replace("ControlPersist=30", "ControlPersist=6")
     monkeypatch.setattr(launcher, "script", lambda: brief)
     kept = sharing.log_in(login, 5)
     with sharing.kept_open(kept):
