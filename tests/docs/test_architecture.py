@@ -10,6 +10,7 @@ import pytest
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.model.resource_names import Step
+from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.protocol.result import Result
 from tests.docs.pages import ROOT
 from tests.unit.helpers.program import recording
@@ -25,6 +26,13 @@ STOPS = [line.split("|")[1:3] for line in TOUR.splitlines() if line.startswith("
 
 def quoted(text):
     return re.findall("`([^`]+)`", text)
+
+
+@pytest.mark.parametrize("service", SERVICES, ids=lambda service: service.name)
+def test_every_service_is_in_the_resource_tree(service):
+    assert (
+        f"Command etcd-1-{service.name} " in (ROOT / "docs/contributing/resources.md").read_text()
+    )
 
 
 def test_every_step_is_named():

@@ -10,7 +10,7 @@ from etcd_component.status.results import Finding, Row
 UNMANAGED_SERVICE = FindingType(
     "unmanaged-service",
     Section.REPAIR,
-    "The node has a timer, the exporter, Pigsty's files or a leader's zone that the stack lacks."
+    "The node has a service that the stack lacks, such as a timer, the exporter or Pigsty's files."
     " A repair removes it; to keep it, declare it instead.",
     hidden_by=Condition.UPDATE | Condition.PENDING_RESTART,
 )
