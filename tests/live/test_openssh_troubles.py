@@ -53,10 +53,12 @@ def said(outcome):
     return words(outcome)
 
 
-def without_login(stack):
+def without_login(stack, *, is_refused=False):
     """Return the words of the commands that find no login, after an edit."""
-    previewed = said(stack.preview())
-    assert "its steps will fail unless this is fixed" in previewed
+    preview = stack.preview(check=False)
+    assert bool(preview.status) == is_refused, preview.text
+    previewed = said(preview)
+    assert ("its steps would fail" if is_refused else "its steps will fail unless") in previewed
     failed = stack.status(), stack.attempt("destroy", "--yes"), stack.up(check=False)
     texts = [*map(said, failed)]
     assert all(each.status for each in failed)
@@ -204,7 +206,7 @@ def test_a_refused_login_is_named(proxied, create):
     stack.edit(etcd_snapshot_count=20000)
     file, reload = "/etc/ssh/sshd_config.d/00-deny.conf", "systemctl restart ssh"
     with changed(lab, FIRST, f"echo DenyUsers admin >{file}; {reload}", f"rm {file}; {reload}"):
-        texts = without_login(stack)
+        texts = without_login(stack, is_refused=True)
     for text in texts:
         assert f"admin@{lab.address(0)}: Permission denied" in text
         assert not re.search(f"{DEAD}|relogin", text)
