@@ -15,6 +15,11 @@ DIAL_ATTEMPTS: Final = 10
 seconds to open its SSH port, and one that does not answer delays a run by some 30."""
 
 
+def host_and_port(host: str, port: int) -> str:
+    """Return the words for an SSH server, without a port that is left to each person."""
+    return f"{host} port {port}" if port else host
+
+
 class Transport(StrEnum):
     """The SSH client that runs the steps."""
 
@@ -81,6 +86,14 @@ class Login:
     def uses_openssh(self) -> bool:
         """Whether the system's `ssh` connects by each person's own configuration."""
         return self.transport is Transport.OPENSSH
+
+    @property
+    def as_jump(self) -> str:
+        """A bastion as ProxyJump takes it, with the user and the port if the stack sets them."""
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        return (
+            (f"{self.user}@" if self.user else "") + host + (f":{self.port}" if self.port else "")
+        )
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
         """Return its own machine under this name, or none if it has no host key."""

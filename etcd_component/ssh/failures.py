@@ -7,7 +7,7 @@ from enum import Enum, auto
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
-from etcd_component.model.login import AUTHORITY, Login
+from etcd_component.model.login import AUTHORITY, Login, host_and_port
 from etcd_component.ssh import launcher_log
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
@@ -233,10 +233,8 @@ def _try_by_hand(login: Login, first: str = "correct your SSH configuration or p
 def _destination(login: Login, user: str, port: int) -> list[str]:
     """Return the arguments by which `ssh` and `ssh-copy-id` take the stack's way to a machine."""
     words = ["-p", str(port)] if port else []
-    if hop := login.bastion:
-        host = f"[{hop.host}]" if ":" in hop.host else hop.host
-        jump = f"{hop.user}@" * bool(hop.user) + host + f":{hop.port}" * bool(hop.port)
-        words += ["-o", f"ProxyJump={jump}"]
+    if login.bastion:
+        words += ["-o", f"ProxyJump={login.bastion.as_jump}"]
     return [*words, f"{user}@{login.host}" if user else login.host]
 
 
@@ -250,10 +248,6 @@ def _own_key(login: Login, ended: LauncherLog) -> Remedy:
     if not login.user and ended.user == "root":
         words += f". To log in as another user, set `User` for {login.host} in ~/.ssh/config"
     return by_hand(Action.LOOK, words)
-
-
-def _place(host: str, port: int) -> str:
-    return f"{host} port {port}" if port else host
 
 
 def _other_key(hop: Login) -> Remedy:
@@ -270,7 +264,7 @@ def _other_key(hop: Login) -> Remedy:
 
 
 def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> Failure:
-    place = "the bastion " * at_bastion + _place(hop.host, port)
+    place = "the bastion " * at_bastion + host_and_port(hop.host, port)
     if hop.host_key and hop.host_key.startswith(AUTHORITY):
         invalid = _BAD_CERTIFICATE.search(log)
         authority = fingerprint(hop.host_key.removeprefix(AUTHORITY))
@@ -301,8 +295,8 @@ def of_other_machine(login: Login, offered: str) -> Failure | None:
         return None
     owner = owners[0]
     problem = (
-        f"{_place(login.host, login.port)} answers with the host key of {owner.name}, which was at"
-        f" {_place(owner.host, owner.port)}"
+        f"{host_and_port(login.host, login.port)} answers with the host key of {owner.name}, which"
+        f" was at {host_and_port(owner.host, owner.port)}"
     )
     words = Text(
         "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"

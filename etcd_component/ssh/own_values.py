@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
-from etcd_component.ssh import config
+from etcd_component.ssh import config, route
 from etcd_component.ssh.errors import LoginError
 
 
@@ -31,11 +31,8 @@ def left_open(login: Login) -> Login:
 
 def resolved(login: Login) -> tuple[str, int, str]:
     """Return the host, port and user with which this person logs in; the login's if unknown."""
-    try:
-        own = config.own_config(login)
-    except LoginError:
-        own = config.HostConfig(login.host, login.host, login.port, login.user)
-    return own.host, own.port or config.DEFAULT_PORT, own.user or config.DEFAULT_USER
+    own = route.own_or_declared(login)
+    return own.host, own.port, own.user or config.DEFAULT_USER
 
 
 def _is_only_jump(bastion: Login, own: config.HostConfig) -> bool:

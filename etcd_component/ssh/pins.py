@@ -122,10 +122,7 @@ class PersonalTrust:
         words = ["ssh", "-o", "StrictHostKeyChecking=ask"]
         if not self.is_own:
             words += ["-o", f'UserKnownHostsFile="{self.files[0]}"']
-        if bastion := login.bastion:
-            host = f"[{bastion.host}]" if ":" in bastion.host else bastion.host
-            place = f"{host}:{bastion.port}" if bastion.port else host
-            words += ["-J", f"{bastion.user}@{place}" if bastion.user else place]
+        words += ["-J", login.bastion.as_jump] if login.bastion else []
         words += ["-p", str(login.port)] if login.port else []
         words += ["-l", login.user] if login.user else []
         return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (

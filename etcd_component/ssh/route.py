@@ -22,7 +22,7 @@ def first_proxy(login: Login) -> str:
         return login.bastion.host
     if not login.uses_openssh:
         return ""
-    own = _own(login)
+    own = own_or_declared(login)
     return own.jumps[0].host if own.jumps else own.proxy_command or ""
 
 
@@ -30,11 +30,12 @@ def effective(login: Login) -> Login:
     """Return the login with this person's user and port. It is only for messages."""
     if not login.uses_openssh or (login.user and login.port):
         return login
-    own = _own(login)
+    own = own_or_declared(login)
     return replace(login, user=own.user or DEFAULT_USER, port=own.port)
 
 
-def _own(login: Login) -> HostConfig:
+def own_or_declared(login: Login) -> HostConfig:
+    """Return this person's configuration for a login; what it declares if that is invalid."""
     try:
         return config.own_config(login)
     except LoginError:  # The launcher reports an invalid configuration.

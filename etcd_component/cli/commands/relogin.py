@@ -17,7 +17,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import Node, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.login import Transport
+from etcd_component.model.login import Transport, host_and_port
 from etcd_component.observe.connections import logins
 from etcd_component.observe.connections.changed_host_keys import trusted_keys
 from etcd_component.plan.engine import transport_switch
@@ -139,7 +139,7 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
     if editing.replace_host_keys(_editable(source), keys):
         backend.import_state(source.name, source.exported)
     for (host, port), key in keys.items():
-        place = f"{host} port {port}" if port else host
+        place = host_and_port(host, port)
         terminal.show(f"the stack expects the host key {fingerprint(key)} of {place}")
 
 

@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
 from etcd_component.model.errors import masked
+from etcd_component.model.login import host_and_port
 from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.problem import Problem
@@ -80,7 +81,7 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Pr
     for old, new in ((before, after), (before.bastion, after.bastion)):
         if old and new and new.host_key and not old.host_key:
             key = f"{new.host_key.split()[0]} {key_format.fingerprint(new.host_key)}"
-            place = f"first use of {new.host}" + (f" port {new.port}" if new.port else "")
+            place = f"first use of {host_and_port(new.host, new.port)}"
             text = Coded(
                 "host-key-first-use", "its host key is {key}; {outcome}", key=key, outcome=outcome
             )
