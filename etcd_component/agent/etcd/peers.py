@@ -63,8 +63,11 @@ def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") 
 def stage_in_cluster(
     instance: Instance, state: NodeState, client: EtcdClient, unit: UnitState
 ) -> str:
-    """The state of its membership. If etcd is down, its peers are queried too."""
+    """The state of its membership. If etcd does not serve clients, its peers are queried too."""
     stage = state.stage(holds_member=instance.holds_member)
-    if stage != lifecycle.JOINED or unit.is_active or client.fault():
+    if stage != lifecycle.JOINED or client.fault():
+        return stage
+    # At each start, a removed etcd tells systemd that it is ready, a moment before it exits.
+    if unit.is_active and client.versions_or_none(instance.client_url):
         return stage
     return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage

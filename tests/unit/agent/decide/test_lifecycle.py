@@ -36,17 +36,17 @@ def test_stage_follows_from_membership_and_data(
 
 
 @pytest.mark.parametrize("current_stage", [NOT_JOINED, JOINING, JOINED, LOST])
-@pytest.mark.parametrize("is_active", [True, False])
+@pytest.mark.parametrize("etcd", ["serves", "is active but does not serve", "is down"])
 @pytest.mark.parametrize("is_unknown", [True, False])
-def test_stage_is_removed_only_if_joined_down_and_unknown_to_peers(
-    monkeypatch: pytest.MonkeyPatch, current_stage: str, is_active: bool, is_unknown: bool
+def test_stage_is_removed_only_if_joined_not_serving_and_unknown_to_peers(
+    monkeypatch: pytest.MonkeyPatch, current_stage: str, etcd: str, is_unknown: bool
 ) -> None:
-    removed = current_stage == JOINED and not is_active and is_unknown
+    removed = current_stage == JOINED and etcd != "serves" and is_unknown
     expected = REMOVED if removed else current_stage
     monkeypatch.setattr(peers, "is_unknown_to_peers", lambda *_: is_unknown)
     state = SimpleNamespace(stage=lambda holds_member: current_stage)
-    instance = SimpleNamespace(paths=None, holds_member=True)
-    unit = SimpleNamespace(is_active=is_active)
-    assert (
-        peers.stage_in_cluster(instance, state, SimpleNamespace(fault=lambda: ""), unit) == expected
-    )
+    instance = SimpleNamespace(paths=None, holds_member=True, client_url="https://own:2379")
+    unit = SimpleNamespace(is_active=etcd != "is down")
+    served = {instance.client_url: "3.6.16"} if etcd == "serves" else {}
+    client = SimpleNamespace(fault=lambda: "", versions_or_none=served.get)
+    assert peers.stage_in_cluster(instance, state, client, unit) == expected
