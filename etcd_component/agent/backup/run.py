@@ -13,7 +13,7 @@ from etcd_component.agent.backup import encryption, local_copy
 from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
-from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.etcd import election, snapshot_file
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.installation import software
@@ -126,7 +126,7 @@ def _take_local(
     if not settings.targets:
         say(f"{instance.name}: takes no further backup, because no target is on its own disks")
         return False, []
-    if not EtcdClient(paths.pki).has_leader(instance.client_url):
+    if not _serves(instance, EtcdClient(paths.pki)):
         return False, ["its etcd does not serve"]
     local_copy.await_new_name()
     return BackupJob(run, instance, settings, before_edit=before_edit).do()
@@ -134,7 +134,7 @@ def _take_local(
 
 def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
     """The first voter's backup before an edit. Raises Refusal if no target got it."""
-    if not client.has_leader(instance.client_url):
+    if not _serves(instance, client):
         if _may_have_leader(instance):
             refuse(
                 Text(
@@ -185,6 +185,10 @@ def receive(
     if not snapshot_file.receive(connection, token, snapshot, member.name, status.size, stall):
         refuse("the snapshot is incomplete. The next run takes another one")
     return SnapshotOrigin(member.name, status.cluster_id, tuple(names))
+
+
+def _serves(instance: Instance, client: EtcdClient) -> bool:
+    return election.finds_leader(client, [instance.client_url], [instance.peer_url])
 
 
 def _may_have_leader(instance: Instance) -> bool:

@@ -6,7 +6,7 @@ import shutil
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd import election, wal
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.fence import check, record
 from etcd_component.agent.member.process import readiness, shutdown
@@ -72,12 +72,13 @@ def _start(instance: Instance, client: EtcdClient) -> None:
 
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """Refuse if there is a leader: the others may be back since a run stopped this member."""
+    peer_urls = (instance.peer_url, *(peer.url for peer in record.peers(instance)))
     urls = {instance.client_url}
-    for url in (instance.peer_url, *(peer.url for peer in record.peers(instance))):
+    for url in peer_urls:
         urls |= {
             member.client_url for member in client.members_or_none(url) or () if member.started
         }
-    if any(map(client.has_leader, sorted(urls))):
+    if election.finds_leader(client, sorted(urls), peer_urls):
         refuse(
             Text(
                 "the cluster has a leader, so it has its quorum and needs no restore from {name}."

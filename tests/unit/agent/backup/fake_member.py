@@ -40,6 +40,8 @@ class Member:
     revision: int = 7
     leads: bool = False
     serves: bool = True
+    election: int = 0
+    """So many questions for its leader come during an election."""
     leader_metric: float | None = None
     """What a patient client reads of `etcd_server_has_leader`."""
     snapshots: int = 0
@@ -83,15 +85,17 @@ class Member:
         return {"header": header, "raftAppliedIndex": "3", "dbSize": "9"}
 
     def members(self, _: str) -> tuple[ListedMember, ...]:
-        return (ListedMember(2, "etcd-1", (), (), is_learner=False),)
+        return (ListedMember(2, "etcd-1", ("https://10.0.0.1:2380",), (), is_learner=False),)
 
-    members_or_none = members
+    def members_or_none(self, url: str) -> tuple[ListedMember, ...] | None:
+        return self.members(url) if self.serves else None
 
     def is_leader(self, _: str) -> bool:
         return self.leads
 
     def has_leader(self, _: str) -> bool:
-        return self.serves
+        self.election -= 1
+        return self.serves and self.election < 0
 
     def metric(self, _: str, __: str) -> float | None:
         return self.leader_metric

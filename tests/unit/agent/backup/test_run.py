@@ -293,6 +293,12 @@ def test_backup_before_a_change_is_required_if_etcd_runs_but_does_not_answer(
     before_change(member)
 
 
+def test_backup_before_a_change_waits_for_an_election(member: Member) -> None:
+    member.election = 2
+    before_change(member)
+    assert member.snapshots == 1
+
+
 def test_backup_before_a_change_is_skipped_without_leader_or_settings(member: Member) -> None:
     member.serves = False
     before_change(member)
@@ -701,6 +707,13 @@ def test_a_further_voter_that_cannot_back_up_only_warns(member, local, monkeypat
     before_change(member, local=True)
     assert reason in capsys.readouterr().out.partition("warning: etcd-1: the update goes on")[2]
     assert member.snapshots == 0
+
+
+def test_a_further_voter_waits_for_an_election(member, local):
+    local(3)
+    member.election = 2
+    before_change(member, local=True)
+    assert member.snapshots == 1
 
 
 def test_a_missing_disk_refuses_only_the_required_backup(joined):

@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.node_state import Replaced
+from etcd_component.agent.etcd import election
 from etcd_component.agent.member.process import readiness, shutdown
 from etcd_component.agent.restore import survivor
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.etcd_api.members import Membership
+from etcd_component.etcd_api.members import Member, Membership
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.divergence import DataHistory
 from tests.unit.agent.fake_machine import Machine, machine
@@ -20,8 +21,6 @@ from tests.unit.agent.wal_files import metadata
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    from etcd_component.etcd_api.members import Member
 
 __all__ = ["machine"]
 
@@ -96,6 +95,35 @@ def test_data_is_not_copied_if_revisions_cannot_be_compared(
     with pytest.raises(Refusal, match="etcd on etcd-1 does not start"):
         copy(instance, members, tmp_path, monkeypatch)
     assert copy(instance, Members(), tmp_path, monkeypatch) == "data"
+
+
+def electing(answering, *, voters=3, learners=0):
+    """Members of which the first `answering` run. They have a leader from the tenth question on."""
+    listed = tuple(
+        Member(seq, f"etcd-{seq}", (f"https://10.0.0.{seq}:2380",), (), is_learner=seq <= learners)
+        for seq in range(1, voters + learners + 1)
+    )
+    running = {member.peer_url for member in listed[:answering]}
+    members, answers = Members(own=7), iter([False] * 9)
+    members.members_or_none = lambda url: listed if url in running else None
+    members.has_leader = lambda _: next(answers, True)
+    return members
+
+
+def test_a_cluster_that_is_electing_a_leader_is_not_restored(instance, tmp_path, monkeypatch):
+    monkeypatch.setattr("time.sleep", lambda _: None)
+    with pytest.raises(Refusal, match="the cluster has a leader"):
+        copy(instance, electing(2), tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("members", [electing(1), electing(2, voters=5), electing(2, learners=1)])
+def test_no_election_is_awaited_without_a_quorum(instance, members, tmp_path, monkeypatch):
+    assert copy(instance, members, tmp_path, monkeypatch) == "data"
+
+
+def test_a_quorum_that_elects_no_leader_is_no_objection(instance, tmp_path, monkeypatch):
+    monkeypatch.setattr(election, "_SECONDS", 0.01)
+    assert copy(instance, electing(3), tmp_path, monkeypatch) == "data"
 
 
 def test_a_leader_is_no_objection_if_the_member_missed_a_restore(instance, tmp_path, monkeypatch):
