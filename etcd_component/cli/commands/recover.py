@@ -93,6 +93,8 @@ def _remove_stale_lock(file: Path, stack: str) -> None:
 
 def _runs_since(pid: int, moment: float) -> bool:
     """Whether a process runs; one that got the same ID after that moment does not count."""
+    # Read before the uptime, so that a delay between the two makes the process older, not younger.
+    now = time.time()
     try:
         with contextlib.suppress(PermissionError):
             os.kill(pid, 0)
@@ -100,7 +102,7 @@ def _runs_since(pid: int, moment: float) -> bool:
         uptime = float(Path("/proc/uptime").read_text().split()[0])
     except OSError as error:
         return not isinstance(error, ProcessLookupError)  # Without /proc its start is unknown.
-    started = time.time() - uptime + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+    started = now - uptime + int(fields[19]) / os.sysconf("SC_CLK_TCK")
     # One second of tolerance, because the kernel has the boot time in whole seconds.
     return fields[0] != "Z" and started <= moment + 1
 
