@@ -75,9 +75,9 @@ class ApiServer:
         return self.request("POST", OBJECTS, json={"metadata": {"name": name}}).ok
 
     def listing(self):
-        answer = self.request("GET", OBJECTS)
-        answer.raise_for_status()
-        return answer.json()
+        """Return the first list that is served, because a request may fail during an election."""
+        # A response with the status of an error is false.
+        return self.wait_until(lambda: self.request("GET", OBJECTS), "list").json()
 
     def names(self):
         return {item["metadata"]["name"] for item in self.listing()["items"]}
@@ -86,8 +86,8 @@ class ApiServer:
         end = time.monotonic() + SECONDS
         while time.monotonic() < end and self._process.poll() is None:
             with suppress(OSError):
-                if reached():
-                    return
+                if result := reached():
+                    return result
             time.sleep(0.3)
         raise AssertionError(f"no {what}:\n{self.log.read_text()[-4000:]}")
 

@@ -83,7 +83,10 @@ def test_api_server_loses_no_object(nodes, project, connect, server):
         stack.up()
     root = connect(stack)
     assert {status["version"] for status in root.statuses()} == {"3.7.3"}
-    assert "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr
+    server.wait_until(
+        lambda: "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr,
+        "compaction",
+    )
 
     with server.in_use("defragmentation"):
         stack.action("defrag", "--compact")
@@ -93,9 +96,10 @@ def test_api_server_loses_no_object(nodes, project, connect, server):
 
 def restore(nodes, stack, server):
     stored = server.names()
-    back_up(nodes)
-    assert server.create("after-the-backup")
-    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    # The timer of the new member may take its first backup at any time, which would be `latest`.
+    backup, later = back_up(nodes), "after-the-backup"
+    server.wait_until(lambda: server.create(later) or later in server.names(), "later object")
+    stack.edit(etcd_restore={"from": backup, "number": 1})
     assert "Kubernetes: restart all API servers" in words(stack.up())
     server.wait_until(lambda: server.names() == stored, "list of the restored objects")
     server.restart()

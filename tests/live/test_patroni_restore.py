@@ -35,6 +35,9 @@ LOST = {"etcd_lost": True}
 def stack(pair, project, connect, tmp_path):
     """A cluster whose backup, and the file `old.db`, name the replica as the leader."""
     stack = project.running(inventory(pair.lab, 3, **VARIABLES))
+    # After five minutes the other members would take their first backups, which become `latest`.
+    for number in range(FIRST, FIRST + 3):
+        shell(pair.lab, number, "systemctl stop etcd_backup.timer")
     install_client_files(stack, pair, "pg-main", tmp_path)
     pair.start(loop_wait=2, synchronous_mode=True)
     wait_for_standby(pair)
