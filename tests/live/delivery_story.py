@@ -51,8 +51,14 @@ class Story(Operator):
             output = self.up(**edit)
         print(f"{edit}, {time.monotonic() - began:.0f} s:{output.rpartition('Diagnostics:')[2]}")
         assert not HAND_WORK.findall(output.partition("\nOutputs:")[0]), output
-        after = self.pair.reloads()
-        assert [new > old for new, old in zip(after, before, strict=True)] == [reloads] * 2
+
+        def have_reloaded():
+            return [new > old for new, old in zip(self.pair.reloads(), before, strict=True)]
+
+        if reloads:
+            # No update waits for PostgreSQL to log the signal, or for the journal to store that.
+            self.pair.wait_until(lambda: all(have_reloaded()), "reload of each PostgreSQL")
+        assert have_reloaded() == [reloads] * 2
 
     def change_password(self):
         former, users = self.login, self.users

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.clients.patroni import CERTIFICATES, NUMBERS, SHORT_TIMES, VIP_CERTIFICATES, Pair
+from dev.clients.patroni import CERTIFICATES, NUMBERS, SHORT_TIMES, VIP_CERTIFICATES, Member, Pair
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.clients.rows import writing_rows
 from dev.driver.stack import Stack
@@ -75,7 +75,7 @@ def same_primary(pair):
 
     Unlike `Pair.without_failover`, this allows Patroni to restart, and to lose etcd in a pause.
     """
-    leader, before = pair.leader, postgres_processes(pair)
+    (leader, _), before = leader_and_replica(pair), postgres_processes(pair)
     with writing_rows(pair) as rows:
         yield
         # Patroni demotes in its next cycle, so each member must complete one.
@@ -107,7 +107,15 @@ def install_client_files(stack: Stack, pair: Pair, patroni: str, directory: Path
 def leader_and_replica(pair: Pair) -> tuple[str, str]:
     """The names of the leader and the replica."""
     names = {f"node{number}" for number in NUMBERS}
-    leader = pair.leader
+    leader = None
+
+    def answers() -> bool:
+        nonlocal leader
+        leader = pair.leader
+        return leader is not None
+
+    # A Patroni that answers too late is left out of the members.
+    pair.wait_until(answers, "answer of the leader")
     assert leader is not None
     (replica,) = names - {leader}
     return leader, replica
@@ -115,4 +123,12 @@ def leader_and_replica(pair: Pair) -> tuple[str, str]:
 
 def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
     """Role, start and timeline of each PostgreSQL; a demotion or a promotion changes them."""
-    return [(member.role, member.started, member.timeline) for member in pair.members()]
+    members: list[Member] = []
+
+    def all_answer() -> bool:
+        members[:] = [member for member in pair.members() if member.started]
+        return len(members) == len(pair.numbers)
+
+    # Patroni omits the start and the timeline if PostgreSQL takes two seconds to answer.
+    pair.wait_until(all_answer, "answer of each PostgreSQL")
+    return [(member.role, member.started, member.timeline) for member in members]

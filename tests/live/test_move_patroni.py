@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from dev.clients.patroni import NUMBERS
+from dev.clients.patroni import NUMBERS, TTL
 from dev.nodes.inspection import shell
 from tests import debian_etcd, documented
 from tests.dependents import follow_fixes
@@ -217,11 +217,18 @@ def move_and_check_too_early(reader, pair):
     reader.take([script])
     assert "Patroni is not paused here" in reader.run(primary.command, 1)
 
-    reader.take([*pause, primary])
+    reader.take(pause)
+    # `pause --wait` does not wait for this file, which Patroni writes at the end of its cycle.
+    saved = "cat /var/lib/postgresql/15/main/patroni.dynamic.json"
+    pair.wait_until(
+        lambda: all('"pause": true' in each for each in pair.run_on_both(saved)), "saved pause"
+    )
+    reader.take([primary])
     assert re.search(r"only in the old etcd: .*node21", reader.not_arrived())
     shell(lab, REPLICA, "systemctl stop patroni")
-    members = f"{debian_etcd.ETCDCTL} get --prefix /service/main/members/"
-    pair.wait_until(lambda: not shell(lab, OLD[0], members), "expiry of the old keys")
+    members = f"{debian_etcd.ETCDCTL} --command-timeout=60s get --prefix /service/main/members/"
+    # Each election in the old etcd renews all leases.
+    pair.wait_until(lambda: not shell(lab, OLD[0], members), "expiry of the old keys", 4 * TTL)
     assert "in neither etcd: node21" in reader.not_arrived()
 
     reader.take([replica, *reader.next("Check, and resume")])
