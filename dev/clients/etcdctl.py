@@ -21,6 +21,10 @@ from dev.lab.releases import VERSIONS
 from etcd_component.etcd_api import connection
 
 SECONDS = 30
+_HANG_SECONDS = 120
+"""The limit of a whole run, in which etcdctl may wait for one endpoint after another."""
+_PATIENCE = ("--dial-timeout", "--command-timeout")
+"""By default, etcdctl gives up after 2 s and 5 s, and a busy machine may stall for longer."""
 
 
 @dataclass(frozen=True)
@@ -47,12 +51,20 @@ class EtcdctlClient:
             capture_output=True,
             text=True,
             check=False,
-            timeout=SECONDS,
+            timeout=_HANG_SECONDS,
         )
+
+    def _run_patiently(
+        self, *argv: str, **environment: str | None
+    ) -> subprocess.CompletedProcess[str]:
+        """Run a command that etcd is expected to answer. Timeouts in `argv` stay as they are."""
+        given = {word.partition("=")[0] for word in argv}
+        timeouts = (f"{flag}=20s" for flag in _PATIENCE if flag not in given)
+        return self.run(*argv, *timeouts, **environment)
 
     def __call__(self, *argv: str) -> str:
         """The output of etcdctl, which must succeed."""
-        result = self.run(*argv)
+        result = self._run_patiently(*argv)
         assert result.returncode == 0, f"etcdctl {' '.join(argv)}: {result.stdout}{result.stderr}"
         return result.stdout.strip()
 
@@ -74,9 +86,22 @@ class EtcdctlClient:
 
     def leader(self) -> str:
         """The leader's name."""
-        (leader,) = {status["leader"] for status in self.statuses()}
+        (leader,) = {status["leader"] for status in self._statuses_after_election()}
         (name,) = (name for name, member in self.members().items() if member["ID"] == leader)
         return name
+
+    def _statuses_after_election(self) -> list[dict[str, Any]]:
+        """Return the statuses once all name the same leader, or else the last ones.
+
+        etcdctl asks one endpoint after another, so an election in between makes them differ.
+        """
+        deadline = time.monotonic() + SECONDS
+        while True:
+            statuses = self.statuses()
+            leaders = {status.get("leader") for status in statuses}
+            if (len(leaders) == 1 and all(leaders)) or time.monotonic() > deadline:
+                return statuses
+            time.sleep(0.2)
 
     def assert_one_healthy_cluster(self, *names: str) -> int:
         """Exactly these members, all healthy voters of one writable cluster with RBAC.
@@ -89,13 +114,15 @@ class EtcdctlClient:
         assert len(self.endpoints) == len(names)
         health = self.json("endpoint", "health")
         assert [endpoint["health"] for endpoint in health] == [True] * len(names), health
-        statuses = self.statuses()
+        statuses = self._statuses_after_election()
         (cluster_id,) = {status["header"]["cluster_id"] for status in statuses}
         assert len({status["leader"] for status in statuses}) == 1
         value = str(time.time_ns())
         self("put", "probe", value)
         for endpoint in self.endpoints:
-            read = self.run("get", "probe", "--print-value-only", ETCDCTL_ENDPOINTS=endpoint)
+            read = self._run_patiently(
+                "get", "probe", "--print-value-only", ETCDCTL_ENDPOINTS=endpoint
+            )
             assert read.stdout.strip() == value, read.stderr
         self.assert_password_required()
         return int(cluster_id)
@@ -103,7 +130,7 @@ class EtcdctlClient:
     def assert_password_required(self) -> None:
         """Every member rejects a client with a certificate but without a password."""
         for endpoint in self.endpoints:
-            anonymous = self.run(
+            anonymous = self._run_patiently(
                 "get",
                 "probe",
                 ETCDCTL_ENDPOINTS=endpoint,

@@ -35,6 +35,10 @@ FAILOVER_SECONDS = TTL + 2 * LOOP_WAIT + RETRY_TIMEOUT
 SHORT_TIMES = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
 """Patroni allows no lower ttl. The rest of it goes to retries, which a busy machine needs."""
 
+_ANSWER_SECONDS = 5
+_WATCH_SECONDS = 15
+"""A watch takes a leader that does not answer for none, so it must outwait a busy machine."""
+
 PATRONI = "/etc/patroni"
 CERTIFICATES = DIRECTORY.certificates
 LINK = "/etc/patroni/zz-etcd.yml"
@@ -268,14 +272,14 @@ class Pair:
         """The virtual IP of the leader."""
         return self.lab.naming.address(VIP_OCTET)
 
-    def members(self) -> list[Member]:
-        """The members whose REST API answers."""
-        return [member for number in self.numbers if (member := self._query(number))]
+    def members(self, seconds: float = _ANSWER_SECONDS) -> list[Member]:
+        """The members whose REST API answers within so many seconds."""
+        return [member for number in self.numbers if (member := self._query(number, seconds))]
 
-    def _query(self, number: int) -> Member | None:
+    def _query(self, number: int, seconds: float = _ANSWER_SECONDS) -> Member | None:
         url = f"http://{self.lab.naming.address(number)}:8008/patroni"
         try:
-            with urllib.request.urlopen(url, timeout=5) as response:
+            with urllib.request.urlopen(url, timeout=seconds) as response:
                 state = json.load(response)
         except urllib.error.HTTPError as error:
             state = json.load(error)
@@ -421,7 +425,7 @@ class LeaderWatch:
 
     def _poll(self) -> Member | None:
         leader = None
-        for member in self.pair.members():
+        for member in self.pair.members(_WATCH_SECONDS):
             self.longest_silence = max(self.longest_silence, time.time() - member.last_etcd_contact)
             if member.role == "primary":
                 leader = replace(member, last_etcd_contact=0)

@@ -12,17 +12,21 @@ import uuid
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, Self
+from typing import Any, Protocol, Self, TypeVar
 
 from dev.clients.gateway import decoded, encoded, prefix_range
 from dev.clients.writes import Write, longest_gap, lost
-from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid
+from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid, may_pass
 
 _RETRY = 0.03
 """Seconds to wait after all members have failed."""
 _PAGE = 2000
 _FIRST_WRITE = 30
 """Seconds that a cluster may take to acknowledge the first writes."""
+_PATIENCE = 30
+"""Seconds for which the requests before and after the load are repeated."""
+
+_T = TypeVar("_T")
 
 
 class Session(Protocol):
@@ -93,7 +97,7 @@ class Writer:
             self._start()
             return self
         with contextlib.closing(self._cluster.sessions()[0]) as session:
-            session.log_in()
+            _patiently(session.log_in)
         self._start()
         give_up = time.monotonic() + _FIRST_WRITE
         while len(self._last) < self._load.writers:
@@ -135,8 +139,12 @@ class Writer:
         """
         keys = [write.key for write in self.acknowledged]
         with contextlib.closing(self._cluster.sessions()[-1]) as session:
-            session.log_in()
-            return sorted(self._unread.union(lost(keys, self.stored(session))))
+
+            def read() -> list[str]:
+                session.log_in()
+                return self.stored(session)
+
+            return sorted(self._unread.union(lost(keys, _patiently(read))))
 
     def write(self, session: Session) -> Write:
         """Write a new key through one member, and record the result. Raises ApiError."""
@@ -196,6 +204,18 @@ class Writer:
                 self._stopped.wait(_RETRY)
         for session in sessions:
             session.close()
+
+
+def _patiently(request: Callable[[], _T]) -> _T:
+    """Return the answer to a request, which an election or a busy machine may delay."""
+    give_up = time.monotonic() + _PATIENCE
+    while True:
+        try:
+            return request()
+        except ApiError as error:
+            if not may_pass(error) or time.monotonic() > give_up:
+                raise
+        time.sleep(_RETRY)
 
 
 def _attempt(send: Callable[[Session], None], session: Session) -> bool:
