@@ -50,7 +50,7 @@ class User:
             "UV_OFFLINE": "true",
             "XDG_RUNTIME_DIR": "",
         }
-        self(f"ssh-keyscan -t ed25519 {lab.address(0)} >.ssh/known_hosts")
+        self(f"ssh-keyscan -T 60 -t ed25519 {lab.address(0)} >.ssh/known_hosts")
 
     def __call__(self, line, status=0):
         done = subprocess.run(

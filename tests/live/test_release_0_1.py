@@ -50,6 +50,8 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
         return [outputs[name] for name in KEPT], served, app, ids
 
     def starts():
+        for at in range(3):
+            shell(lab, FIRST + at, "journalctl --sync")
         return [journal(lab, FIRST + at).count("Starting etcd.service") for at in range(3)]
 
     stack = project.stack(inventory(lab, 3, etcd_clients={"app": APP}, **SETTINGS))

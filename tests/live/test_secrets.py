@@ -18,6 +18,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
+from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("secrets")
 
@@ -75,7 +76,11 @@ def test_secret_search_finds_planted_secrets(nodes: Lab, tmp_path: Path) -> None
     assert "/var/tmp/planted" in find_on_node(patterns, nodes, FIRST)
 
     for argv, environment in (([PLANTED], {}), ([], {"PASSWORD": PLANTED})):
-        with Sampler(patterns) as sampler:
-            sleep = [sys.executable, "-c", "import time; time.sleep(0.5)"]
-            subprocess.run([*sleep, *argv], env=environment, check=True)
+        # The process runs until the end of its context closes its standard input.
+        command = [sys.executable, "-c", "import sys; sys.stdin.read()", *argv]
+        with (
+            subprocess.Popen(command, env=environment, stdin=subprocess.PIPE),
+            Sampler(patterns) as sampler,
+        ):
+            eventually("the sampler finds the secret", sampler.matches.copy)
         assert len(sampler.matches) == 1
