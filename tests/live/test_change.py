@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from dev.clients.etcdctl import served_certificate
+from dev.clients.etcdctl import EtcdctlClient, served_certificate
 from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Stack
@@ -45,6 +45,11 @@ def last_downtime(lab: Lab, number: int) -> tuple[int, int]:
     )
 
 
+def raft_term(client: EtcdctlClient) -> int:
+    """Return the Raft term, which each transfer of the leadership and each election raises."""
+    return max(status["raftTerm"] for status in client.statuses())
+
+
 def test_preview_of_a_setting_change_shows_only_the_setting_and_its_rollout(
     three: Stack, lab: Lab
 ) -> None:
@@ -70,7 +75,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     client = connect(three)
     cluster_id = client.assert_one_healthy_cluster(*NAMES)
     before = processes(lab, 3)
-    leader = client.leader()
+    term, leader = raft_term(client), client.leader()
     three.edit(etcd_heartbeat_interval=120)
 
     with Writer(client.access(), LIGHT) as writer:
@@ -85,7 +90,14 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     times = sorted(last_downtime(lab, FIRST + position) for position in range(3))
     assert all(stopped < started for stopped, started in times)
     assert all(times[index][1] <= times[index + 1][0] for index in range(2)), times
-    assert re.search(rf"{leader}: restarted after etcd-\d took over as leader", rollout.text)
+    handed_over = re.findall(
+        r"(etcd-\d): restarted after etcd-\d took over as leader", rollout.text
+    )
+    assert handed_over, rollout.text
+    if raft_term(client) > term + len({*handed_over}):
+        # An unplanned election may have replaced the leader before its restart.
+        leader = handed_over[0]
+    assert leader in handed_over, rollout.text
     (summary,) = set(re.findall("Done in cluster.*", rollout.text))
     assert f"{leader} restarted after etcd-" in summary
     assert {*re.findall(r"etcd-\d", summary)} == {*NAMES}

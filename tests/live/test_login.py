@@ -17,6 +17,7 @@ from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, logins, traces
+from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import Connect, inventory
 
 pytestmark = pytest.mark.feature("ssh")
@@ -155,7 +156,7 @@ def test_ssh_config_provides_host_name_user_and_bastion(
 
     connect(stack).assert_one_healthy_cluster("etcd-1")
     assert logins_from(nodes, FIRST) == {bastion}
-    assert stack.status().status == 0
+    assert_status_is_healthy(stack)
     preflight = stack.preflight()
     assert preflight.status == 0, preflight.text
 

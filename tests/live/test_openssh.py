@@ -6,6 +6,7 @@ import pytest
 
 from dev.nodes.inspection import FIRST, logins, traces
 from dev.nodes.proxied import INNER, OUTER, Proxy
+from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 
@@ -33,8 +34,7 @@ def test_cluster_behind_proxies_is_created_changed_by_a_colleague_and_destroyed(
     assert [{*each} for each in users(lab, (OUTER, INNER))] == [{"admin"}] * 2
     client = proxied.inside(connect(stack))
     cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
-    status = stack.status()
-    assert status.status == 0, status.text
+    assert_status_is_healthy(stack)
 
     state = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
     assert "BEGIN CERTIFICATE" in state

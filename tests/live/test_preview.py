@@ -10,11 +10,18 @@ import pytest
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
+from tests.live.busy_machine import preview_when
 from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.feature("previews")
 
 ALL = "etcd-1, etcd-2 and etcd-3"
+
+
+def misses_only_the_third(preview: str) -> bool:
+    """Return whether the third node, and the members on the other two, have answered in time."""
+    is_late = re.search(r"etcd-[12]: .*(: no answer|unhealthy: )", preview)
+    return "etcd-3: its systemd unit" in preview and not is_late
 
 
 @pytest.mark.slow
@@ -54,7 +61,9 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
         f"cp -p {file} /root/kept; sed -i 's/^snapshot-count: .*/snapshot-count: 5/' {file}",
     )
     try:
-        output = three.preview("--expect-no-changes").text
+        output = preview_when(
+            three, lambda text: "etcd-2: etcd.yaml" in text, "--expect-no-changes"
+        )
         three.write(before | {"drift": "false"})
         assert drifted not in three.preview().text
     finally:
@@ -67,11 +76,11 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
     shell(lab, FIRST + 2, "systemctl stop etcd")
     three.edit(etcd_heartbeat_interval=150)
     try:
-        output = three.preview().text
+        output = preview_when(three, misses_only_the_third)
         shrunk = copy.deepcopy(before)
         del shrunk["inventory"]["etcd"]["hosts"][lab.address(1)]
         three.write(shrunk)
-        refused = three.preview().text
+        refused = preview_when(three, lambda text: "etcd-2 could not leave" in text)
     finally:
         three.write(before)
         shell(lab, FIRST + 2, "systemctl start etcd")

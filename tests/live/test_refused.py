@@ -28,6 +28,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
+from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import Connect
 
 pytestmark = pytest.mark.feature("tls")
@@ -379,7 +380,7 @@ def test_client_is_limited_to_its_prefix_and_rejected_after_revocation(
     tool(second).assert_reads_its_keys()
     assert processes(lab, COUNT) == running
     assert three.preview().changed == {}
-    assert three.status().status == 0, three.status().text
+    assert_status_is_healthy(three)
     three.write(before)
     three.up()
     assert processes(lab, COUNT) == running

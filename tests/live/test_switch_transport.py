@@ -18,6 +18,7 @@ from dev.nodes.proxied import OUTER, behind_proxies
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES, NODES
 from tests.live.runs import assert_refused, up, words
+from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("openssh")
 
@@ -120,10 +121,13 @@ def test_a_cluster_switches_there_and_back_under_a_writing_client(
         assert not has_key(lab, copy)
         assert not has_key(lab, state := decrypted(three))
         assert person["HOME"] not in state
-        assert_unchanged(three.preview())
 
-        earlier = agent_runs(lab)
-        assert earlier, "the preview has asked the agents, so the journal must show that"
+        def runs_after_preview():
+            assert_unchanged(three.preview())
+            return agent_runs(lab)
+
+        # A preview gives the nodes four seconds, which may end before any login.
+        earlier = eventually("the journal shows that a preview asks the agents", runs_after_preview)
         declare(three, "builtin")
         assert_refused(up(three), NOT_CONVERTED)
         switch(three, "builtin")

@@ -11,6 +11,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, journal, processes, shell, traces
 from tests.live.conftest import Connect, inventory
+from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("lost-members")
 
@@ -100,6 +101,7 @@ def test_preflight_reports_all_problems_of_a_node_and_changes_nothing(
         f'LocalAddr => "{address}:2380", Listen => 1, ReuseAddr => 1) or die; sleep\''
         " && mkdir -p /data/etcd && echo precious >/data/etcd/file",
     )
+    eventually("perl listens", lambda: f"{address}:2380" in shell(nodes, FIRST, "ss -Hltn"))
     stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
     try:
         refused = stack.up(check=False)
