@@ -432,10 +432,19 @@ class Members:
         """Prepare all instances and bootstrap the cluster with all founders at once."""
         chosen = founders or list(self.seqs)
         self.prepare_all()
-        in_parallel(lambda seq: self.join(seq, founders=chosen), chosen)
-        if access:
-            self.access(chosen[0])
+        self.start_founders(chosen, access=access)
         return self
+
+    def start_founders(self, founders: Sequence[int], *, access: bool = False) -> None:
+        """Form the cluster of these prepared instances, without the short timeouts of a test."""
+        # By default, a join succeeds without a cluster if another founder is three seconds late.
+        waits, self.waits = self.waits, {"founders": 60}
+        try:
+            in_parallel(lambda seq: self.join(seq, founders=founders), founders)
+            if access:
+                self.access(founders[0])
+        finally:
+            self.waits = waits
 
     def access(self, seq: int = 1, *passwords: str, check: bool = True) -> Done:
         others = self.model.peers_of(self.instance(seq))

@@ -8,7 +8,7 @@ import pytest
 
 from dev.lab import Lab
 from tests.node.conftest import SUBNET
-from tests.node.members import Members, in_parallel
+from tests.node.members import Members
 
 pytestmark = pytest.mark.feature("addresses")
 
@@ -37,8 +37,7 @@ def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
     three.prepare_all()
     preflight = ["--name", "etcd-1", "--address", three.address(1), "--data", "/data/etcd"]
     assert "preflight passed" in three.run(1, "preflight", *preflight).stdout
-    in_parallel(lambda seq: three.join(seq, founders=[1, 2]), [1, 2])
-    three.access()
+    three.start_founders([1, 2], access=True)
     assert "joined the cluster; runs, voter" in three.join(3, founders=[1, 2]).stdout
     assert three.run(1, "status").stdout.count("runs") == 3
 

@@ -80,7 +80,7 @@ def test_founders_can_start_one_after_another(cluster: Cluster) -> None:
 
 
 def test_first_founder_cannot_bootstrap_again_after_data_loss(cluster: Cluster) -> None:
-    three = prepared(cluster(3, waits=SHORT_WAITS))
+    three = prepared(cluster(3, waits={"peers": SHORT_WAITS["peers"]}))
     three.join(1, founders=three.seqs)
     # The node reboots with its data before another founder has started.
     three.shell(1, "systemctl stop etcd; systemctl start --no-block etcd")

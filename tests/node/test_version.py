@@ -99,7 +99,7 @@ def nothing(members: Members, lab: Lab) -> None:
 
 
 def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster, lab: Lab) -> None:
-    three = cluster(3, waits=SHORT_WAITS_AND_SURVEY).bootstrap(access=True)
+    three = cluster(3).bootstrap(access=True)
     before = three.pids()
     # A changed setting, which shows whether any file was written.
     three.options = {"heartbeat-interval": 101}
@@ -118,6 +118,9 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
     }
     for (break_cluster, repair, version), message in output.items():
         break_cluster(three, lab)
+        # A short wait could expire on a healthy cluster too, and cause another refusal.
+        waits_in_vain = break_cluster in (raise_alarm, stop_member)
+        three.waits = SHORT_WAITS_AND_SURVEY if waits_in_vain else {}
         three.version = version
         for refused in (
             three.put_binary(1, "--url", "http://nowhere.invalid", check=False),
@@ -179,7 +182,7 @@ def assert_restorable(three: Members, seq: int) -> None:
 def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     cluster: Cluster,
 ) -> None:
-    three = cluster(3, waits=SHORT_WAITS_AND_SURVEY).bootstrap(access=True)
+    three = cluster(3).bootstrap(access=True)
     three.put(1, "kept", "by the snapshot")
     before = three.pids()
     install_version_with_leader(three, 2, "3.7.3")
