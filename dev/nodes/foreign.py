@@ -206,7 +206,8 @@ class Foreign:
             **({"USER": f"root:{self.password}"} if self.password else {}),
         }
         words = (f"ETCDCTL_{name}={shlex.quote(value)}" for name, value in variables.items())
-        return self.shell(seq, f"{' '.join(words)} etcdctl {arguments}")
+        timeouts = "--dial-timeout=30s --command-timeout=30s"
+        return self.shell(seq, f"{' '.join(words)} etcdctl {timeouts} {arguments}")
 
     # ---- the nodes
 

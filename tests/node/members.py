@@ -44,6 +44,8 @@ OWNER = "0123456789abcdef"
 _FIRST_NODE = 10
 
 Done = subprocess.CompletedProcess[str]
+_ELECTION_ERRORS = ("leader changed", "no leader", "request timed out")
+"""Parts of etcd's answers to a request that an election has interrupted."""
 _READ_ONLY = ("status", "facts", "stamp", "metrics", "serve-metrics", "help")
 Result = TypeVar("Result")
 
@@ -533,9 +535,20 @@ class Members:
         assert isinstance(answer, dict)
         return answer
 
+    def call_idempotent(
+        self, seq: int, path: str, body: object = None, token: str | None = None
+    ) -> dict[str, Any]:
+        """Like `call`, but send the request again if an election has interrupted it."""
+        for _ in range(3):
+            answer = self.call(seq, path, body, token)
+            if not any(error in answer.get("message", "") for error in _ELECTION_ERRORS):
+                break
+        return answer
+
     def token(self, seq: int = 1, password: str = PASSWORD) -> str | None:
         """An authentication token of root; None while authentication is off."""
-        answer = self.call(seq, "auth/authenticate", {"name": "root", "password": password})
+        login = {"name": "root", "password": password}
+        answer = self.call_idempotent(seq, "auth/authenticate", login)
         if "not enabled" in answer.get("message", ""):
             return None
         return cast("str", answer["token"])
@@ -562,7 +575,7 @@ class Members:
 
     def leader(self, by: int = 1) -> int:
         """The number of the instance that is the leader."""
-        leader = self.status(by)["leader"]
+        leader = eventually("there is a leader", lambda: self.status(by).get("leader"))
         answer = self.call(by, "cluster/member/list", token=self.token(by))
         (name,) = (member["name"] for member in answer["members"] if member["ID"] == leader)
         return int(name.rpartition("-")[2])
@@ -595,11 +608,16 @@ class Members:
 
     def make_leader(self, seq: int) -> None:
         """Make this instance the leader."""
-        leader = self.leader(seq)
-        if leader != seq:
-            target = {"targetID": self.member_id(seq, leader)}
-            self.call(leader, "maintenance/transfer-leadership", target, self.token(leader))
-        eventually(f"instance {seq} is the leader", lambda: self.leader(seq) == seq)
+
+        def leads() -> bool:
+            leader = self.leader(seq)
+            if leader != seq:
+                target = {"targetID": self.member_id(seq, leader)}
+                self.call(leader, "maintenance/transfer-leadership", target, self.token(leader))
+            return leader == seq
+
+        # etcd abandons a transfer that takes longer than the election timeout.
+        eventually(f"instance {seq} is the leader", leads)
 
     def remove_by_hand(self, seq: int) -> None:
         """Remove a running member through the first one, and wait until it has stopped."""
@@ -616,10 +634,10 @@ class Members:
 
     def put(self, seq: int, key: str, value: str) -> dict[str, Any]:
         body = {"key": _b64(key), "value": _b64(value)}
-        return self.call(seq, "kv/put", body, self.token(seq))
+        return self.call_idempotent(seq, "kv/put", body, self.token(seq))
 
     def get(self, seq: int, key: str) -> str | None:
-        answer = self.call(seq, "kv/range", {"key": _b64(key)}, self.token(seq))
+        answer = self.call_idempotent(seq, "kv/range", {"key": _b64(key)}, self.token(seq))
         kvs = answer.get("kvs", [])
         return base64.b64decode(kvs[0]["value"]).decode() if kvs else None
 

@@ -46,6 +46,8 @@ def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
         assert "restarted" in three.rollout(seq).stdout
     output = three.leave(3).stdout
     assert "removed from the cluster" in output
+    # Without the second member, the first could no longer learn that the removal is committed.
+    assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
     three.stop(2)
     output = three.run(1, "status", check=False).stdout
     assert "etcd-3" not in output
