@@ -84,4 +84,4 @@ def logins(lab: Lab, number: int) -> list[tuple[str, str]]:
 
 def journal(lab: Lab, number: int, unit: str = "etcd") -> str:
     """The journal of a unit since the node was cleaned."""
-    return shell(lab, number, f"journalctl -q -u {unit} -o cat --no-pager")
+    return shell(lab, number, f"journalctl --sync; journalctl -q -u {unit} -o cat --no-pager")

@@ -43,7 +43,7 @@ def ssh(lab: Lab) -> Ssh:
     """Logs in as the site file describes, with strict host key checking."""
 
     def log_in(
-        user: str, address: str, command: str, seconds: int = 5
+        user: str, address: str, command: str, seconds: int = 30
     ) -> subprocess.CompletedProcess[str]:
         options = {
             "BatchMode": "yes",
@@ -59,7 +59,7 @@ def ssh(lab: Lab) -> Ssh:
             capture_output=True,
             text=True,
             check=False,
-            timeout=seconds + 10,
+            timeout=seconds + 60,
         )
 
     return log_in

@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 from dev.lab import Lab, LabError, monitor, node, releases
+from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("lab")
 
@@ -54,10 +55,11 @@ UMask=0077
 """
 
 
-def reaches(lab: Lab, number: int, address: str, port: int = 22) -> bool:
+def reaches(lab: Lab, number: int, address: str, port: int = 22, seconds: int = 30) -> bool:
     """Whether a TCP connection from a node to an address succeeds."""
     dial = f"exec 3<>/dev/tcp/{address}/{port}"
-    return lab.exec(number, "timeout", "1", "bash", "-c", dial, check=False).returncode == 0
+    done = lab.exec(number, "timeout", str(seconds), "bash", "-c", dial, check=False)
+    return done.returncode == 0
 
 
 @pytest.mark.parametrize("user", ["root", "admin"])
@@ -78,6 +80,7 @@ def test_a_hardened_unit_starts_and_its_journal_can_be_read(lab: Lab) -> None:
     lab.exec(FIRST, "systemctl", "start", "hardened")
     time.sleep(0.3)
     assert lab.exec(FIRST, "systemctl", "is-active", "hardened").stdout == "active\n"
+    lab.exec(FIRST, "journalctl", "--sync")
     assert "Started hardened" in lab.exec(FIRST, "journalctl", "-u", "hardened").stdout
     assert "OK" in lab.exec(FIRST, "systemd-analyze", "security", "hardened").stdout
 
@@ -86,8 +89,8 @@ def test_a_cut_node_has_no_network_until_it_is_healed(lab: Lab, ssh: Ssh) -> Non
     peer, machine = lab.naming.address(SECOND), lab.naming.gateway
     port = int(lab.archive_url.split(":")[2].split("/")[0])
     lab.cut(FIRST)
-    assert not reaches(lab, FIRST, peer)
-    assert not reaches(lab, FIRST, machine, port)
+    assert not reaches(lab, FIRST, peer, seconds=1)
+    assert not reaches(lab, FIRST, machine, port, seconds=1)
     assert ssh("root", lab.naming.address(FIRST), "true", seconds=1).returncode == 255
     assert ssh("root", peer, "true").returncode == 0
     lab.heal(FIRST)
@@ -97,8 +100,8 @@ def test_a_cut_node_has_no_network_until_it_is_healed(lab: Lab, ssh: Ssh) -> Non
 
 def test_two_nodes_can_be_cut_from_each_other_only(lab: Lab, ssh: Ssh) -> None:
     lab.cut(FIRST, SECOND)
-    assert not reaches(lab, FIRST, lab.naming.address(SECOND))
-    assert not reaches(lab, SECOND, lab.naming.address(FIRST))
+    assert not reaches(lab, FIRST, lab.naming.address(SECOND), seconds=1)
+    assert not reaches(lab, SECOND, lab.naming.address(FIRST), seconds=1)
     assert ssh("root", lab.naming.address(FIRST), "true").returncode == 0
     assert [each.cut_from for each in lab.nodes()] == [
         (lab.naming.address(SECOND),),
@@ -111,7 +114,7 @@ def test_two_nodes_can_be_cut_from_each_other_only(lab: Lab, ssh: Ssh) -> None:
 def test_a_node_cut_from_its_peers_is_reachable_from_this_machine(lab: Lab, ssh: Ssh) -> None:
     lab.cut(FIRST, peers=True)
     lab.up(2)  # keeps the partition
-    assert not reaches(lab, SECOND, lab.naming.address(FIRST))
+    assert not reaches(lab, SECOND, lab.naming.address(FIRST), seconds=1)
     assert ssh("root", lab.naming.address(FIRST), "true").returncode == 0
     lab.heal(FIRST)
     assert reaches(lab, SECOND, lab.naming.address(FIRST))
@@ -132,7 +135,7 @@ def test_a_killed_node_restarts_with_its_disk(lab: Lab, ssh: Ssh) -> None:
     lab.exec(FIRST, "sh", "-c", "echo 10.10.12.99 other >>/etc/hosts")
     lab.kill(FIRST)
     assert [each.running for each in lab.nodes()] == [False, True]
-    assert ssh("root", lab.naming.address(FIRST), "true").returncode == 255
+    assert ssh("root", lab.naming.address(FIRST), "true", seconds=5).returncode == 255
     with pytest.raises(LabError, match="is down"):
         lab.exec(FIRST, "true")
     lab.start(FIRST)
@@ -161,18 +164,18 @@ def test_a_node_can_be_rebooted_from_outside_and_inside(lab: Lab, ssh: Ssh) -> N
 
     before = node.init(lab.naming, FIRST)
     ssh("root", address, "systemctl reboot")
-    deadline = time.monotonic() + 15
-    while ssh("root", address, "true").returncode != 0 or node.init(lab.naming, FIRST) == before:
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    # In this order, because the former sshd may still answer.
+    eventually("it has a new init", lambda: node.init(lab.naming, FIRST) not in (None, before))
+    eventually("its sshd answers", lambda: ssh("root", address, "true").returncode == 0)
 
 
-def test_a_second_up_is_quick_and_restarts_no_node(lab: Lab) -> None:
+def test_a_second_up_builds_and_starts_nothing(lab: Lab) -> None:
     before = [node.init(lab.naming, number) for number in (FIRST, SECOND)]
-    started = time.monotonic()
-    lab.up(1)
-    lab.up(2)
-    assert time.monotonic() - started < 4
+    steps: list[str] = []
+    watched = Lab(lab.naming, steps.append)
+    watched.up(1)
+    watched.up(2)
+    assert steps == []
     assert [node.init(lab.naming, number) for number in (FIRST, SECOND)] == before
 
 

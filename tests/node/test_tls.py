@@ -36,29 +36,30 @@ def test_only_etcd_can_read_the_private_key(three: Members) -> None:
 
 
 _COMPARE_KEYS = r"""
-rm -f /tmp/stop; pairs=0
+rm -f /tmp/stop
 while [ ! -e /tmp/stop ]; do
   # Each directory holds one certificate and its key. Skip a directory that was just deleted.
   cd -P /etc/etcd/etcd/pki || continue
   certified=$(openssl x509 -noout -pubkey <server.crt 2>/dev/null) || continue
   own=$(openssl pkey -pubout <server.key 2>/dev/null) || continue
-  [ "$certified" = "$own" ] || echo "a certificate with another's key"
-  pairs=$((pairs + 1))
+  [ "$certified" = "$own" ] && echo "a pair" || echo "a certificate with another's key"
 done
-echo "$pairs pairs"
 """
 
 
 def test_certificate_and_key_are_replaced_together(three: Members) -> None:
     command = three.lab.exec_command(10, ["sh", "-c", _COMPARE_KEYS])
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as reader:
+        assert reader.stdout
+        compared = []
         for _ in range(8):
+            # Waiting for a line keeps the replacements from outrunning the comparisons.
+            compared.append(reader.stdout.readline())
             three.put_certificate(1)
         three.shell(1, "touch /tmp/stop")
-        output, _ = reader.communicate(timeout=60)
+        compared += reader.stdout.readlines()
 
-    assert "another's key" not in output
-    assert int(output.split()[0]) > 3
+    assert set(compared) == {"a pair\n"}
 
 
 @pytest.mark.parametrize("missing", ["ca.crt", "server.crt", "server.key"])
