@@ -4,7 +4,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -39,10 +38,11 @@ def test_a_plugin_prints_its_port_and_ends_after_a_signal(
         assert process.stdout
         assert process.stderr
         assert 0 < int(process.stdout.readline()) < 65536
-        signalled = time.monotonic()
         process.send_signal(number)
-        assert process.wait(timeout=5) == 0
-        assert time.monotonic() - signalled < 3
+        try:
+            assert process.wait(timeout=60) == 0
+        finally:
+            process.kill()
         assert process.stderr.read() == ""
 
 

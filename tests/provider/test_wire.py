@@ -158,7 +158,8 @@ RIGHT_HOST_KEY = next(
 )
 
 _HEX40 = re.compile(r"[0-9a-f]{40}")
-_NUMBER = re.compile(r"\d{36,39}")
+_NUMBER = re.compile(r"\d{26,39}")
+"""A serial number has 128 random bits, so one in 3,400 has fewer than 36 digits."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
 _MD5 = re.compile(r"([0-9a-f]{2}:){15}[0-9a-f]{2}")
 _SHA256 = re.compile(r"SHA256:[A-Za-z0-9+/]{43}")
