@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import socket
 import subprocess
 import urllib.request
 
@@ -10,6 +9,7 @@ import pytest
 
 from dev.lab import releases
 from etcd_component.agent.system.waits import attempts
+from tests.ports import free_port
 
 LOGIN = {"name": "root", "password": "secret"}
 
@@ -25,9 +25,7 @@ def programs(request, tmp_path_factory):
 @contextlib.contextmanager
 def serving(programs, data, *flags):
     """A function that calls an etcd on the loopback interface."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        url = f"http://127.0.0.1:{probe.getsockname()[1]}"
+    url = f"http://127.0.0.1:{free_port()}"
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def call(method, body, token=""):

@@ -76,7 +76,8 @@ class SeaweedFs:
 @contextlib.contextmanager
 def running(program: Path, folder: Path, policies: Mapping[str, str]) -> Iterator[SeaweedFs]:
     """Run the server, with an access key for each IAM policy."""
-    ports = dict(zip(_PORTS, _free_ports(len(_PORTS)), strict=True))
+    reservations = {name: _reservation() for name in _PORTS}
+    ports = {name: each.getsockname()[1] for name, each in reservations.items()}
     server = SeaweedFs(ports["s3.port"], Authority())
     certificate, key = server.authority._issue("s3", [x509.IPAddress(ip_address(_ADDRESS))])
     files = {
@@ -117,14 +118,20 @@ def running(program: Path, folder: Path, policies: Mapping[str, str]) -> Iterato
         finally:
             process.kill()
             for name, port in ports.items():
+                reservations[name].close()
                 # No option moves these.
                 Path(f"/tmp/seaweedfs-{name.partition('.')[0]}-grpc-{port}.sock").unlink(True)
 
 
-def _free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        probes = [stack.enter_context(socket.create_server((_ADDRESS, 0))) for _ in range(count)]
-        return [probe.getsockname()[1] for probe in probes]
+def _reservation() -> socket.socket:
+    """Return a socket whose port Linux gives only to a server that asks for it by number.
+
+    SeaweedFS opens its ports seconds after its start, so another process could take one first.
+    """
+    reservation = socket.socket()
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind((_ADDRESS, 0))
+    return reservation
 
 
 def _identities(policies: Mapping[str, str]) -> str:

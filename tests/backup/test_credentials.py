@@ -8,16 +8,20 @@ import pytest
 
 from etcd_component.agent.backup import show
 from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.stores.s3 import instance_role
 from etcd_component.shared.io.output import Refusal
 from tests.backup.s3_stores import QUICK, bucket, intercepted, opened, source, unfinished_uploads
 from tests.cloud import TOKEN, Role, serving
 from tests.loopback import only_loopback
+from tests.waiting import NEVER
 
 __all__ = ["bucket", "only_loopback", "source"]
 
 
 @pytest.fixture
-def role():
+def role(monkeypatch):
+    # A request that timed out would be repeated, and the role would count it twice.
+    monkeypatch.setattr(instance_role, "_SECONDS", NEVER)
     return Role()
 
 

@@ -20,6 +20,7 @@ from tests.loopback import only_loopback
 from tests.ports import free_port
 from tests.proxy import LOGIN, PASSWORD, running
 from tests.unit.helpers.program.recording import node
+from tests.waiting import until
 
 __all__ = ["bucket", "only_loopback", "source"]
 
@@ -27,6 +28,8 @@ __all__ = ["bucket", "only_loopback", "source"]
 @pytest.fixture
 def proxy(tls_server, tmp_path):
     with running(tmp_path, tls_server.port) as server:
+        # Tinyproxy listens before it creates its log.
+        until(server.log.exists)
         yield server
 
 

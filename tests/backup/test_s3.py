@@ -153,10 +153,13 @@ def test_a_locked_file_cannot_be_removed(s3_server: S3Server, tmp_path: Path, si
     source.write_bytes(bytes(size))
     bucket = f"locked-{size}"
     s3_server.create_bucket(bucket, has_lock=True)
+    before = time.time()
     opened(s3_server, bucket, lock_days=2).put("locked", source)
+    # Midnight may pass during the upload.
+    ends = (time.gmtime(moment + 2 * 86400) for moment in (before, time.time()))
+    days = "|".join(time.strftime("%Y-%m-%d", end) for end in ends)
     store = opened(s3_server, bucket)
-    day = time.strftime("%Y-%m-%d", time.gmtime(time.time() + 2 * 86400))
-    with pytest.raises(Locked, match=rf"^locked in bucket {bucket} is locked until {day}"):
+    with pytest.raises(Locked, match=rf"^locked in bucket {bucket} is locked until ({days})"):
         store.remove("locked")
     assert store.files() == {"locked": size}
     store.put("free", source)

@@ -14,11 +14,12 @@ from typing import Any
 
 import pytest
 
-from etcd_component.shared.backups.stores import AlreadyThere, StoreError, sftp
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError, sftp, sftp_session
 from etcd_component.shared.backups.stores.sftp import SftpStore
 from tests.backup.job import back_up
 from tests.ports import free_port
 from tests.sshd import Sshd, make_key
+from tests.waiting import NEVER
 
 
 @pytest.fixture
@@ -70,9 +71,14 @@ def clients(monkeypatch: pytest.MonkeyPatch) -> list[subprocess.Popen[str]]:
 
 
 def test_backups_need_one_login_which_ends_with_the_store(
-    sftp_server: Sshd, folder: Path, clients: list[subprocess.Popen[str]], tmp_path: Path
+    sftp_server: Sshd,
+    folder: Path,
+    clients: list[subprocess.Popen[str]],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """`ufw limit ssh` blocks the sixth. The directory is new, and the second backup prunes."""
+    monkeypatch.setattr(sftp_session, "_CLOSE_SECONDS", NEVER)
     store = sftp.open_store(**sftp_server.target(str(folder / "new")))
     assert back_up(store, tmp_path, revisions=(1, 2)) == [2]
     with pytest.raises(StoreError, match="there is no missing in "):
