@@ -8,8 +8,9 @@ import sys
 from pulumi.runtime.rpc import UNKNOWN
 
 from dev.driver import vault
+from tests.ports import free_port
 from tests.scripts.host import ROOT
-from tests.scripts.silent_machines import free_port, inventory
+from tests.scripts.silent_machines import inventory
 
 UP = "up --yes --skip-preview"
 PROGRAM = """

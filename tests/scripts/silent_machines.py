@@ -27,9 +27,3 @@ def listener() -> Iterator[socket.socket]:
     """A port that accepts connections, as the kernel of a machine that hangs does."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         yield server
-
-
-def free_port() -> int:
-    with listener() as server:
-        port: int = server.getsockname()[1]
-    return port

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
@@ -18,8 +19,10 @@ from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret
+from tests.ports import free_port
 from tests.ssh_server import Server
 from tests.sshd import make_key
+from tests.waiting import NEVER
 
 MONITOR = "etcd-component:index:Monitor"
 
@@ -34,6 +37,12 @@ class VictoriaMetrics(BaseHTTPRequestHandler):
 
     def log_message(self, *_: object) -> None:
         """Log nothing."""
+
+
+@pytest.fixture(autouse=True)
+def _without_time_limits(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("LOGIN_SECONDS", "_DIAL_SECONDS", "SERVICE_SECONDS"):
+        monkeypatch.setattr(dashboards, name, NEVER)
 
 
 @pytest.fixture
@@ -75,13 +84,13 @@ def monitor(machine: Server, key: Path, url: str, **login: Any) -> Monitor:
 
 
 def get(url: str) -> str:
-    with build_opener(ProxyHandler({})).open(url, timeout=10) as response:
+    with build_opener(ProxyHandler({})).open(url, timeout=NEVER) as response:
         return str(response.read().decode())
 
 
 def problem(target: Monitor) -> str:
     """The error message of a failed port forwarding."""
-    port = dashboards.free_port()
+    port = free_port()
     with pytest.raises(ReportedError) as error, dashboards.forwarded(target, port, "own"):
         pass
     return str(error.value)
@@ -92,7 +101,7 @@ def test_the_browser_reaches_the_monitor_over_ssh_without_a_proxy(
 ) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
     monkeypatch.setenv("no_proxy", "")
-    target, port = monitor(machine, key, victoria), dashboards.free_port()
+    target, port = monitor(machine, key, victoria), free_port()
     with (
         dashboards.listen(str(tmp_path), target, 0, port) as server,
         dashboards.forwarded(target, port, "own") as ssh,
@@ -106,7 +115,7 @@ def test_the_browser_reaches_the_monitor_over_ssh_without_a_proxy(
 def test_a_jump_host_is_used(machine: Server, key: Path, victoria: str) -> None:
     target = monitor(machine, key, victoria)
     behind = monitor(machine, key, victoria, bastion=target.login)
-    port = dashboards.free_port()
+    port = free_port()
     with dashboards.forwarded(behind, port, "own"):
         assert get(f"http://127.0.0.1:{port}/x") == "/x"
     assert machine.connections == 2
@@ -134,7 +143,7 @@ def test_an_unknown_or_unreachable_machine_is_reported(
     unknown = problem(monitor(machine, key, victoria, host="monitor.invalid"))
     assert "Could not resolve hostname monitor.invalid" in unknown
     assert "correct its address in the stack file" in unknown
-    silent = problem(monitor(machine, key, victoria, port=dashboards.free_port()))
+    silent = problem(monitor(machine, key, victoria, port=free_port()))
     assert "cannot be reached" in silent
     assert "Connection refused" in silent
 
@@ -143,7 +152,7 @@ def test_a_stopped_monitor_is_reported_with_a_fix(
     machine: Server, key: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(dashboards, "SERVICE_SECONDS", 0.5)
-    stopped = f"http://127.0.0.1:{dashboards.free_port()}"
+    stopped = f"http://127.0.0.1:{free_port()}"
     message = problem(monitor(machine, key, stopped))
     assert "the service etcd-monitor on 127.0.0.1 does not answer" in message
     assert "systemctl start etcd-monitor" in message
@@ -153,6 +162,9 @@ def test_disabled_port_forwarding_is_reported_with_a_fix(
     machine: Server, key: Path, victoria: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(dashboards, "SERVICE_SECONDS", 0.5)
+    # Each request must last until `ssh` closes it, because only then the log has the refusal.
+    patient = SimpleNamespace(open=lambda url, **_: build_opener(ProxyHandler({})).open(url))
+    monkeypatch.setattr(dashboards.vmui, "direct_opener", lambda _: patient)
     machine.accept(key, "no-port-forwarding")
     assert "AllowTcpForwarding" in problem(monitor(machine, key, victoria))
 

@@ -3,8 +3,9 @@
 import subprocess
 import sys
 
+from tests.ports import free_port
 from tests.scripts.host import ROOT
-from tests.scripts.silent_machines import free_port, inventory
+from tests.scripts.silent_machines import inventory
 
 PROGRAM = """
 import sys

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.ports import free_port
 from tests.scripts.host import ROOT, STACK, OfficialHost
-from tests.scripts.silent_machines import free_port, inventory, listener
+from tests.scripts.silent_machines import inventory, listener
 
 REPORTED = 32
 """The exit status after which the language host prints no error of its own."""
