@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import socket
 import subprocess
 import time
@@ -12,6 +13,18 @@ def free_port() -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return int(probe.getsockname()[1])
+
+
+def closed_port() -> int:
+    """Return a loopback port that refuses connections, and that no other process can open."""
+    return int(_unused_socket().getsockname()[1])
+
+
+@functools.cache
+def _unused_socket() -> socket.socket:
+    bound = socket.socket()
+    bound.bind(("127.0.0.1", 0))
+    return bound
 
 
 def wait_for(port: int, server: subprocess.Popen[bytes], address: str = "127.0.0.1") -> None:

@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 
 from etcd_component import ssh
+from etcd_component.ssh import client, trial
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
+from tests.waiting import NEVER
 
 
 @functools.cache
@@ -38,6 +40,13 @@ def make_key(tmp_path: Path) -> Callable[..., Path]:
         return file
 
     return make
+
+
+@pytest.fixture
+def patient_logins(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Lift the short limits of a login, which a local server misses on a busy machine."""
+    monkeypatch.setitem(client.prepare.__kwdefaults__, "dial_seconds", NEVER)
+    monkeypatch.setattr(trial, "_SECONDS", NEVER)
 
 
 @pytest.fixture

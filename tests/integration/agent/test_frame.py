@@ -74,10 +74,14 @@ print(*names)
 
 
 def test_timeout_message_names_the_current_step() -> None:
-    done = run(
-        program("    output.doing('sleeping')\n    time.sleep(20)"),
-        ETCD_NODE_WAITS='{"limit": 1}',
-    )
+    # The alarm is held back until the step has begun, which may take longer than the limit.
+    blocking = "import signal; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])"
+    statements = f"""
+    output.doing('sleeping')
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
+    time.sleep({NEVER})
+"""
+    done = run(blocking + program(statements), ETCD_NODE_WAITS='{"limit": 1}')
     assert done.returncode == 124
     first, details, last = done.stderr.splitlines()
     assert first == last

@@ -66,7 +66,7 @@ def login(folder, server):
 def step(login, line, stdin="", **more):
     """Run a line as the plugin does, which returns only when both pipes are closed."""
     return subprocess.run(
-        [*launcher.interpreter(login, **{"pauses": ""} | more), line],
+        [*launcher.interpreter(login, **{"pauses": "", "seconds": "60"} | more), line],
         input=stdin,
         capture_output=True,
         text=True,

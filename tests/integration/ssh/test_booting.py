@@ -10,9 +10,9 @@ import pytest
 from etcd_component.model import Node
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.observations import HostingMachine
-from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, key_format, probe, trial
+from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, key_format, probe
 from etcd_component.ssh.login_settings import History
-from tests.ports import free_port
+from tests.ports import closed_port
 from tests.ssh_server import Server
 from tests.waiting import NEVER
 
@@ -47,14 +47,12 @@ def settings(tmp_path, servers, make_key):
 
 
 @pytest.fixture
-def wait(tmp_path, monkeypatch):
+def wait(tmp_path, monkeypatch, patient_logins):
     """Does one of `events` after each progress line, then gives up; the answer and the lines."""
     monkeypatch.setattr(machines, "_PAUSE_SECONDS", 0)
     monkeypatch.setattr(machines, "PAUSE_AFTER_DENIAL", 0)
     # A login that timed out would add a line.
-    monkeypatch.setitem(client.prepare.__kwdefaults__, "dial_seconds", NEVER)
     monkeypatch.setattr(probe, "_SECONDS", NEVER)
-    monkeypatch.setattr(trial, "_SECONDS", NEVER)
 
     def ask(login, *events, is_new=True):
         machine = HostingMachine("etcd-1", Node(HOST, login), None, is_new)
@@ -96,7 +94,7 @@ def test_a_failed_login_teaches_no_host_key(settings, wait):
 @pytest.mark.parametrize("is_new", [True, False])
 def test_only_a_new_machine_is_waited_for(settings, servers, wait, tmp_path, is_new):
     servers[1].accept(tmp_path / ".ssh/id_ed25519")
-    answer, lines = wait(settings.login(HOST, port=free_port(), history=NEW), is_new=is_new)
+    answer, lines = wait(settings.login(HOST, port=closed_port(), history=NEW), is_new=is_new)
     assert "failed" in answer.problem
     assert len(lines) == is_new
 

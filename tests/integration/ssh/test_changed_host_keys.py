@@ -22,6 +22,7 @@ def public(key):
     return " ".join(key.with_suffix(".pub").read_text().split()[:2])
 
 
+@pytest.mark.usefixtures("patient_logins")
 def test_the_advice_replaces_the_keys_of_bastion_and_machine(
     tmp_path, make_key, monkeypatch, request
 ):

@@ -8,6 +8,8 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 from tests.ssh_server import Server
 
+pytestmark = pytest.mark.usefixtures("patient_logins")
+
 PHRASE = "open 'sesame' $HOME"
 CLOUD_INIT = 'Please login as the user "ubuntu" rather than the user "root".\n\n'
 

@@ -14,6 +14,7 @@ from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, dial, tools
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.loading import load_clusters
+from tests.waiting import NEVER
 
 MakeKey = Callable[..., Path]
 Configured = Callable[..., LoginSettings]
@@ -430,8 +431,9 @@ ED, EC = "ssh-ed25519", "ecdsa-sha2-nistp256"
     ],
 )
 def test_the_host_key_has_the_preferred_type_that_the_host_offers(
-    configured: Configured, tmp_path: Path, make_key: MakeKey, packets: list[bytes], pinned: str
-) -> None:
+    configured, tmp_path, make_key, monkeypatch, packets, pinned
+):
+    monkeypatch.setattr(dial, "_OFFER_SECONDS", NEVER)
     keys = {ED: public(make_key("ed")), EC: public(make_key("ec", "ecdsa"))}
     port = Offering(*packets).port
     known = tmp_path / ".ssh" / "known_hosts"

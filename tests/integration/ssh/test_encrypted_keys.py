@@ -11,6 +11,8 @@ from etcd_component.model.login import Transport
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, client
 from tests.ssh_server import Server
 
+pytestmark = pytest.mark.usefixtures("patient_logins")
+
 HOST, PHRASE = "127.0.0.1", "open sesame"
 
 

@@ -13,12 +13,12 @@ import pytest
 from etcd_component.model.login import AUTHORITY
 from etcd_component.ssh import client, launcher, sharing
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import free_port
+from tests.ports import closed_port
 from tests.waiting import NEVER, until
 
 __all__ = ["configure", "folder", "login", "server"]
 
-pytestmark = pytest.mark.root
+pytestmark = [pytest.mark.root, pytest.mark.usefixtures("patient_logins")]
 
 
 def connection(login):
@@ -113,9 +113,11 @@ def test_commands_that_start_at_once_share_one_login(configure, login):
 def test_machines_behind_a_hop_share_one_login_there(configure, login, tmp_path, monkeypatch):
     monkeypatch.setattr(sharing, "_BASTION_SECONDS", NEVER)
     dialled, tunnel = tmp_path / "dialled", "ssh -F ~/.ssh/config -lroot -W %h:%p outer"
+    # Logins take turns by the hop's name, so a test in another process must not have that name.
+    hop = f"hop{os.getpid()}"
     configure(
-        "Host node*\nProxyJump root@one\n"
-        f"Host one\nProxyCommand sh -c 'echo >>{dialled}; exec {tunnel}'"
+        f"Host node*\nProxyJump root@{hop}\n"
+        f"Host {hop}\nProxyCommand sh -c 'echo >>{dialled}; exec {tunnel}'"
     )
     logins = [replace(login, host=f"node{number}") for number in range(3)]
     with ThreadPoolExecutor(3) as pool:
@@ -189,7 +191,7 @@ def test_the_user_is_the_stacks_else_the_persons_else_root(
         (tmp_path / name).chmod(0o700)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     configure(configured)
-    done = step(replace(login, user=stack, port=free_port()), "true")
+    done = step(replace(login, user=stack, port=closed_port()), "true")
     assert f"no login as {user}@node" in done.stderr
 
 
@@ -258,9 +260,9 @@ def test_a_proxy_command_gets_the_persons_variable_proxy(configure, login, monke
 def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monkeypatch):
     brief = launcher.script().replace("ControlPersist=30", "ControlPersist=6")
     monkeypatch.setattr(launcher, "script", lambda: brief)
-    kept = sharing.log_in(login, 5)
+    kept = sharing.log_in(login, NEVER, NEVER)
     with sharing.kept_open(kept):
-        idle = sharing.log_in(replace(login, host="other"), 5)
+        idle = sharing.log_in(replace(login, host="other"), NEVER, NEVER)
         until(lambda: not idle.exists())
         assert kept.exists()
     until(lambda: not kept.exists())

@@ -21,12 +21,12 @@ from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.clusters import DeployedMonitor
 from etcd_component.status.collect import journal, nodes, relay
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import free_port
+from tests.ports import closed_port, free_port
 from tests.waiting import NEVER
 
 __all__ = ["configure", "folder", "login", "server"]
 
-pytestmark = pytest.mark.root
+pytestmark = [pytest.mark.root, pytest.mark.usefixtures("patient_logins")]
 
 JUMP = "Host node\nProxyJump root@one\n"
 
@@ -52,7 +52,7 @@ JUMP = "Host node\nProxyJump root@one\n"
     ],
 )
 def test_failures_are_told_apart(configure, login, server, configuration, kind, words):
-    ports = {"port": server.port, "closed": free_port()}
+    ports = {"port": server.port, "closed": closed_port()}
     configure(configuration.format(**ports))
     reason = nodes.login_failure(login, NEVER)
     assert words.format(**ports) in reason
@@ -60,7 +60,7 @@ def test_failures_are_told_apart(configure, login, server, configuration, kind, 
 
 
 def test_a_hop_that_is_shared_cannot_connect(configure, login):
-    configure(f"Host node dead\nProxyJump root@one\nHost dead\nPort {free_port()}")
+    configure(f"Host node dead\nProxyJump root@one\nHost dead\nPort {closed_port()}")
     assert not nodes.login_failure(login, NEVER)
     assert "the last hop answers" in nodes.login_failure(replace(login, host="dead"), NEVER)
 
@@ -88,7 +88,7 @@ def test_a_proxy_that_hangs_ends_at_the_callers_limit(configure, login, monkeypa
 
 
 def test_a_relay_without_a_login_is_unreachable(configure, login):
-    configure(f"Port {free_port()}")
+    configure(f"Port {closed_port()}")
     with client.prepared(login) as node, pytest.raises(Unreachable, match="through its node"):
         relay.dial(node, "127.0.0.1", 1, 1)
 
@@ -111,7 +111,7 @@ def test_commands_that_have_waited_share_a_failure(configure, login, monkeypatch
 
 
 def test_an_open_connection_needs_no_launcher(configure, login, monkeypatch):
-    path = sharing.log_in(login, 4, NEVER)
+    path = sharing.log_in(login, NEVER, NEVER)
     monkeypatch.delattr(sharing, "_run")
     assert sharing.log_in(login, 4) == path
 
@@ -124,7 +124,7 @@ def test_a_login_removes_only_old_leftovers(configure, login):
         path.touch()
     for path in (*paths[:2], paths[3]):
         os.utime(path, (0, 0))
-    sharing.log_in(login, 4, NEVER)
+    sharing.log_in(login, NEVER, NEVER)
     assert [path.exists() for path in paths] == [False, False, True, True]
     for path in paths[2:]:
         path.unlink()
@@ -177,8 +177,9 @@ def test_a_slow_start_is_no_silence(configure, login, monkeypatch):
     with client.prepared(login) as node:
         assert client.run_command(node, "cat", b"input", NEVER) == (0, "input", "")
         assert sharing.silence(login, NEVER, node.directory) == ""
+        # The limit begins after the check for silence, so the command must outlast any check.
         with pytest.raises(InspectionError, match="timed out"):
-            client.run_command(node, "sleep 5", b"", 0.5)
+            client.run_command(node, "while echo; do sleep 1; done", b"", 0.5)
 
 
 def test_a_missing_key_and_a_lax_umask_do_no_harm(configure, login):
@@ -215,7 +216,7 @@ def test_only_our_port_is_forwarded(configure, login, server, tmp_path):
     [("User nobody", "ssh-copy-id"), ("Port {closed}", "node port {closed} is open to this")],
 )
 def test_the_dashboards_explain_a_failed_login(configure, login, configuration, words):
-    closed = free_port()
+    closed = closed_port()
     configure(configuration.format(closed=closed))
     monitor = DeployedMonitor(login, f"http://127.0.0.1:{closed}", "")
     with (

@@ -11,6 +11,8 @@ import pytest
 from etcd_component.ssh import LoginError, LoginSettings
 from tests.ssh_server import Server
 
+pytestmark = pytest.mark.usefixtures("patient_logins")
+
 MakeKey = Callable[..., Path]
 
 
