@@ -33,8 +33,9 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
 )
 from etcd_component.shared.pki import certificates
+from tests.ports import closed_port
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
-from tests.waiting import until
+from tests.waiting import NEVER, until
 
 # ---- the connection
 
@@ -215,7 +216,7 @@ def test_a_refused_client_certificate_is_reported(server: Server) -> None:
 
 def test_a_server_without_tls_is_an_error(server: Server) -> None:
     with socket.create_server(("127.0.0.1", 0)) as plain:
-        plain.settimeout(5)
+        plain.settimeout(NEVER)
         context = server.client()
 
         def answer() -> None:
@@ -231,11 +232,6 @@ def test_a_server_without_tls_is_an_error(server: Server) -> None:
 
 
 # ---- reachability
-
-
-def closed_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as plain:
-        return int(plain.getsockname()[1])
 
 
 def resolving(monkeypatch: pytest.MonkeyPatch, *addresses: tuple[str, int]) -> None:

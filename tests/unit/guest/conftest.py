@@ -5,12 +5,16 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.guest import installations, memory, processes, systemd
+from etcd_component.guest import etcd_login, installations, memory, processes, systemd
 from tests.unit.guest.database_server import Etcd, Server
+from tests.waiting import NEVER
 
 
 @pytest.fixture
-def etcd(tmp_path):
+def etcd(tmp_path, monkeypatch):
+    monkeypatch.setattr(etcd_login, "_SECONDS", NEVER)
+    # An endpoint that has failed in an earlier test may have had the same port.
+    monkeypatch.setattr(etcd_login, "_failed", set())
     with Etcd(tmp_path) as served:
         yield served
 

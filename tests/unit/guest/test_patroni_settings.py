@@ -289,8 +289,7 @@ def test_a_look_without_credentials_tries_those_of_the_server(server, etcd):
     assert (program.problem, program.settings.login_works) == ("", True)
 
 
-def test_a_failing_member_is_asked_once(server, etcd, tmp_path, monkeypatch):
-    monkeypatch.setattr("etcd_component.guest.etcd_login._failed", set())
+def test_a_failing_member_is_asked_once(server, etcd, tmp_path):
     with Etcd(tmp_path, etcd.authority) as failing:
         failing.logins, failing.grants = etcd.logins, False
         bundle = replace(etcd.bundle(), endpoints=(failing.endpoint, etcd.endpoint))

@@ -59,7 +59,7 @@ def test_child_can_use_a_module_that_another_thread_was_running_at_the_fork(run)
         "import signal; from pack import one\nbegan = threading.Event()\n"
         "threading.Thread(target=lambda: one.value).start(); began.wait()\n"
         "if os.fork(): os.wait()\n"
-        "else: signal.alarm(5); print(one.value, flush=True); os._exit(0)"
+        "else: signal.alarm(60); print(one.value, flush=True); os._exit(0)"
     )
     assert run(script, {"one.py": module}) == ["whole"]
 

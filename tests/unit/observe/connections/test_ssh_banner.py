@@ -18,6 +18,7 @@ from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.ssh import dial
 from tests.listeners import stop_listening
+from tests.ports import closed_port
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node
@@ -123,9 +124,7 @@ def test_a_server_without_an_ssh_banner_is_reported(serve: Serve) -> None:
 
 
 def test_a_refused_or_closed_connection_is_not_reported(serve: Serve) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        refused_port = server.getsockname()[1]
-    assert silent_ports(plan_for([refused_port, serve(close=True)])) == []
+    assert silent_ports(plan_for([closed_port(), serve(close=True)])) == []
 
 
 def test_all_ports_are_checked_in_parallel(serve, monkeypatch):

@@ -17,7 +17,7 @@ from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.machine import scratch
 from tests.cloud import ROLES, TOKEN, Role, serving
-from tests.ports import free_port
+from tests.ports import closed_port
 
 KEYS = {"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "hunter2"}
 
@@ -176,7 +176,7 @@ def test_the_home_of_a_command_is_below_the_runtime_directory(runtime, tmp_path,
 
 def test_a_metadata_service_that_is_down_may_return():
     with pytest.raises(temporary.Unavailable, match=r"connection refused.*metadata_url"):
-        instance_role.fetch(f"http://127.0.0.1:{free_port()}")
+        instance_role.fetch(f"http://127.0.0.1:{closed_port()}")
 
 
 def test_a_role_is_never_used_off_the_nodes():

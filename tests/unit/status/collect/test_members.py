@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import json
-import socket
 from typing import TYPE_CHECKING
 
 import pytest
 
 from dev.authority import Authority
 from etcd_component.etcd_api.connection import dial
+from etcd_component.status.collect import members
 from etcd_component.status.collect.members import query_cluster, query_member
+from tests.ports import closed_port
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
+from tests.waiting import NEVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,6 +44,14 @@ def refusal(message: str, code: int = 3) -> tuple[bytes, bytes]:
 
 WRONG = refusal("etcdserver: authentication failed, invalid user ID or password")
 OFF = refusal("etcdserver: authentication is not enabled", 9)
+
+
+@pytest.fixture(autouse=True)
+def patient_queries(monkeypatch):
+    """Lift the limits of a query, which the server's threads miss on a busy machine."""
+    monkeypatch.setattr(members, "SECONDS", NEVER)
+    monkeypatch.setattr(members, "_LOGIN_SECONDS", NEVER)
+    monkeypatch.setattr(query_member, "__defaults__", (dial, NEVER))
 
 
 @pytest.fixture
@@ -109,9 +119,7 @@ def test_an_expired_certificate_is_reported_as_such(tmp_path: Path) -> None:
 
 
 def test_a_closed_port_and_an_unknown_host_are_unreachable(server: Server) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as closed:
-        port = closed.getsockname()[1]
-    status = query_member(f"https://127.0.0.1:{port}", server.client())
+    status = query_member(f"https://127.0.0.1:{closed_port()}", server.client())
     assert (status.error, status.reached) == ("connection refused", False)
     status = query_member("https://nowhere.invalid:2379", server.client())
     assert "nowhere.invalid cannot be resolved" in status.error

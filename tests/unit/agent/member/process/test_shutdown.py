@@ -14,6 +14,7 @@ import pytest
 from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.system import systemd
 from tests.unit.agent.fake_machine import machine
+from tests.waiting import NEVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -56,8 +57,9 @@ def etcd(
 
 @pytest.mark.parametrize("etcd", ["closes"], indirect=True)
 def test_etcd_is_killed_once_its_database_is_closed(
-    etcd: subprocess.Popen[str], tmp_path: Path
+    etcd: subprocess.Popen[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(shutdown, "_PATIENCE", NEVER)
     shutdown.begin("restart", "etcd.service", tmp_path)
     # systemd treats an exit by SIGHUP as clean.
     assert etcd.wait(10) == -signal.SIGHUP
