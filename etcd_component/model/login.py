@@ -1,5 +1,6 @@
 """An SSH login on one machine."""
 
+import shlex
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
@@ -88,12 +89,11 @@ class Login:
         return self.transport is Transport.OPENSSH
 
     @property
-    def as_jump(self) -> str:
-        """A bastion as ProxyJump takes it, with the user and the port if the stack sets them."""
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        return (
-            (f"{self.user}@" if self.user else "") + host + (f":{self.port}" if self.port else "")
-        )
+    def as_proxy(self) -> str:
+        """A bastion as an option of `ssh`. ProxyJump would refuse one that is the machine."""
+        port = ["-p", str(self.port)] if self.port else []
+        hop = shlex.join([*port, f"{self.user}@{self.host}" if self.user else self.host])
+        return f'ProxyCommand=ssh -W "[%h]:%p" {hop.replace("%", "%%")}'
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
         """Return its own machine under this name, or none if it has no host key."""

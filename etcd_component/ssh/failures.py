@@ -234,7 +234,7 @@ def _destination(login: Login, user: str, port: int) -> list[str]:
     """Return the arguments by which `ssh` and `ssh-copy-id` take the stack's way to a machine."""
     words = ["-p", str(port)] if port else []
     if login.bastion:
-        words += ["-o", f"ProxyJump={login.bastion.as_jump}"]
+        words += ["-o", login.bastion.as_proxy]
     return [*words, f"{user}@{login.host}" if user else login.host]
 
 

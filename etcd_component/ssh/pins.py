@@ -122,7 +122,7 @@ class PersonalTrust:
         words = ["ssh", "-o", "StrictHostKeyChecking=ask"]
         if not self.is_own:
             words += ["-o", f'UserKnownHostsFile="{self.files[0]}"']
-        words += ["-J", login.bastion.as_jump] if login.bastion else []
+        words += ["-o", login.bastion.as_proxy] if login.bastion else []
         words += ["-p", str(login.port)] if login.port else []
         words += ["-l", login.user] if login.user else []
         return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (
