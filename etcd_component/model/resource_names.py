@@ -78,6 +78,8 @@ Record = Literal[
 LOST_DATA: Final = "left alone"
 """The end of the name of a lost instance's data directory."""
 MONITOR: Final = "monitor"
+MONITOR_AS_CLUSTER: Final = "@monitor"
+"""How `--cluster` names the monitor, because a cluster may be named `monitor`."""
 
 
 def of_step(owner: str, step: Step | Service) -> str:
@@ -112,14 +114,6 @@ def transport(component: str) -> str:
 def monitor_on(address: str) -> str:
     """The monitor on a machine: another machine is another monitor."""
     return f"{MONITOR}-{without_separator(address)}"
-
-
-def is_monitor(name: str) -> bool:
-    """Whether `monitor_on` made the name. A cluster may be named `monitor`, too."""
-    try:
-        return name == monitor_on(str(ipaddress.ip_address(address_of_monitor(name))))
-    except ValueError:
-        return False
 
 
 def address_of_monitor(name: str) -> str:

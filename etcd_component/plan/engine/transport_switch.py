@@ -36,7 +36,7 @@ def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) ->
         place, name, nodes = f"cluster {model.name}", model.name, [e.node for e in model.present]
         recorded = previous.transports.get(name, frozenset())
     else:
-        place = name = resource_names.MONITOR
+        place, name = resource_names.MONITOR, resource_names.MONITOR_AS_CLUSTER
         nodes, recorded = (
             [] if model.lost else [model.node],
             previous.transports.get("", frozenset()),

@@ -52,8 +52,16 @@ def stack_record(state: LastUpdate) -> StackRecord:
 def _monitor(state: LastUpdate) -> MonitorRecord:
     name = resource_names.MONITOR
     steps: tuple[Step, ...] = ("login", "node", "serve")
+    # The steps of a cluster or of the program may have similar names, so the parent counts.
+    commands = [
+        each.name
+        for each in state.resources
+        if resource_types.is_within(each.urn, resource_types.MONITOR)
+        and each.name in state.commands
+        and resource_names.is_step_of_monitor(each.name)
+    ]
     owners = dict.fromkeys(
-        resource_names.owner_of(command, step) for step in steps for command in state.commands
+        resource_names.owner_of(command, step) for step in steps for command in commands
     )
     return MonitorRecord(
         url=state.text_output(resource_types.MONITOR, name, "url"),
@@ -61,11 +69,7 @@ def _monitor(state: LastUpdate) -> MonitorRecord:
         password=state.secret_text(resource_types.STASH, f"{name}-password", "output"),
         ca=pki.certificate(state, resource_types.CA_CERTIFICATE, f"{name}-ca"),
         certificate=pki.certificate(state, resource_types.CERTIFICATE, name),
-        machines={
-            owner: machines.of_monitor(state, owner)
-            for owner in owners
-            if resource_names.is_monitor(owner)
-        },
+        machines={owner: machines.of_monitor(state, owner) for owner in owners if owner},
     )
 
 

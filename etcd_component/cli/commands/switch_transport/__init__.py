@@ -91,7 +91,7 @@ def _components(source: Stack, cluster: str | None) -> list[str]:
     recorded = [*source.previous.clusters]
     if cluster is None:
         return [*recorded, ""]
-    names = {resource_names.MONITOR: ""} if "" in source.previous.transports else {}
+    names = {resource_names.MONITOR_AS_CLUSTER: ""} if "" in source.previous.transports else {}
     names |= {name: name for name in recorded}
     if cluster not in names:
         known = join_words(sorted(names)) if names else "none"

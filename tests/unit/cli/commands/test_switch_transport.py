@@ -314,7 +314,7 @@ def test_going_back_from_a_ca_needs_a_plain_host_key(is_known, tmp_path):
 
 def test_a_programs_monitor_with_a_dns_name_is_converted():
     state = updated(BUILTIN, monitor=Monitor(node("watch.example.com")))
-    after = switched(state, flags=("--to", "openssh", "--cluster", "monitor"))
+    after = switched(state, flags=("--to", "openssh", "--cluster", "@monitor"))
     assert from_export(after).transports == {"etcd": {Transport.BUILTIN}, "": {Transport.OPENSSH}}
 
 

@@ -14,6 +14,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from etcd_component.model import resource_types
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import last_update
 from etcd_component.state.decoding.stack import stack_record
@@ -97,8 +98,9 @@ def with_client_certificates(state, number=None):
 
 def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str, Any]:
     export_value = _revealed if revealed else _encrypted
+    within = f"{resource_types.MONITOR}$" if resource.parent == "monitor" else ""
     exported: dict[str, Any] = {
-        "urn": f"urn:pulumi:test::etcd::{resource.type}::{resource.name}",
+        "urn": f"urn:pulumi:test::etcd::{within}{resource.type}::{resource.name}",
         "type": resource.type,
         "custom": not resource.type.startswith("etcd-component:"),
         "parent": f"urn:pulumi:test::etcd::parent::{resource.parent}",
