@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from subprocess import SubprocessError
 from typing import Any
@@ -79,8 +80,11 @@ class Site:
     def leader(self) -> int:
         """The lab's number of the leader's machine; of the first one if there is no leader."""
         with contextlib.suppress(AssertionError, LookupError, ValueError, SubprocessError):
-            etcdctl = self.etcdctl
-            (url,) = etcdctl.members()[etcdctl.leader()]["peerURLs"]
+            # A fault is meant to hit a running update, so this must not wait for a silent member.
+            ask = partial(self.etcdctl.json, "--dial-timeout=2s", "--command-timeout=5s")
+            (leader,) = {each["Status"]["leader"] for each in ask("endpoint", "status")}
+            members = ask("member", "list")["members"]
+            ((url,),) = (each["peerURLs"] for each in members if each["ID"] == leader)
             return self.lab.naming.number(urlsplit(url).hostname or "")
         return FIRST_NUMBER
 

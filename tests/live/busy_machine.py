@@ -5,8 +5,10 @@ from tests.live.status import StatusReport, read_status
 from tests.node.members import eventually
 
 _SECONDS = 180
-_OF_LOAD = {"not-probed", "not-inspected", "disk-slow", "via-node", "no-list", "not-healthy"}
+_OF_LOAD = {"not-probed", "not-inspected", "disk-slow", "no-list", "not-healthy"}
 """Findings that a stalled process or an unplanned election causes for a moment."""
+_RELAYED = "via-node"
+"""A late member causes this note too. Behind proxies it is permanent."""
 
 
 def preview_when(stack: Stack, is_complete, *argv: str) -> str:
@@ -33,7 +35,8 @@ def calm_status(stack: Stack, *argv: str, silent: tuple[str, ...] = ()) -> Statu
     def calm():
         report = read_status(stack, *argv)
         print(report.findings)
-        return not _shows_load(report, silent) and report
+        is_relayed = any(key == _RELAYED for _, key in report.findings)
+        return not (is_relayed or _shows_load(report, silent)) and report
 
     return eventually("the status has all answers in time", calm, _SECONDS)
 

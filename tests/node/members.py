@@ -614,7 +614,7 @@ class Members:
             if leader != seq:
                 target = {"targetID": self.member_id(seq, leader)}
                 self.call(leader, "maintenance/transfer-leadership", target, self.token(leader))
-            return leader == seq
+            return self.leader(seq) == seq
 
         # etcd abandons a transfer that takes longer than the election timeout.
         eventually(f"instance {seq} is the leader", leads)

@@ -8,7 +8,7 @@ import pytest
 
 from dev.lab import Lab
 from tests.node.conftest import SUBNET
-from tests.node.members import Members
+from tests.node.members import Members, eventually
 
 pytestmark = pytest.mark.feature("addresses")
 
@@ -47,7 +47,10 @@ def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
     output = three.leave(3).stdout
     assert "removed from the cluster" in output
     # Without the second member, the first could no longer learn that the removal is committed.
-    assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
+    eventually(
+        "the first member has applied the removal",
+        lambda: "etcd-3" not in three.run(1, "status", check=False).stdout,
+    )
     three.stop(2)
     output = three.run(1, "status", check=False).stdout
     assert "etcd-3" not in output
