@@ -42,7 +42,8 @@ dial() { $_detached ssh -F "$_work/config" ${_port:+-p "$_port"} ${_user:+-l "$_
 _limit='setsid timeout 30'
 { command -v setsid && command -v timeout; } >/dev/null || _limit=''
 look() {
-	_seen=$(_detached=$_limit && dial -TG -- "$_host" </dev/null 2>"$_work/log") && return
+	# With a pipe in place of the file, this shell would wait for ssh after a signal too.
+	(_detached=$_limit && dial -TG -- "$_host") </dev/null >"$_work/seen" 2>"$_work/log" && _seen=$(cat "$_work/seen") && return
 	# BusyBox's timeout has the second status.
 	case $? in 124 | 143) fail "a \`Match exec\` or a DNS lookup hangs in the SSH configuration of $_host" ;; esac
 	cat "$_work/log" >&2
