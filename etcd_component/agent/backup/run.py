@@ -188,7 +188,8 @@ def receive(
 
 
 def _serves(instance: Instance, client: EtcdClient) -> bool:
-    return election.finds_leader(client, [instance.client_url], [instance.peer_url])
+    members = client.members_or_none(instance.peer_url) or ()
+    return election.finds_leader(client, [instance.client_url], members)
 
 
 def _may_have_leader(instance: Instance) -> bool:

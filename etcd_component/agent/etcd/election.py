@@ -13,30 +13,24 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from etcd_component.agent.etcd.client import EtcdClient
+    from etcd_component.etcd_api.members import Member
 
 _SECONDS = 30
 """An election takes up to two election timeouts, and may have to be repeated."""
 
 
 def finds_leader(
-    client: EtcdClient, client_urls: Collection[str], peer_urls: Iterable[str]
+    client: EtcdClient, client_urls: Collection[str], members: Iterable[Member]
 ) -> bool:
-    """Return whether one of the members at `client_urls` has a leader, now or after an election.
+    """Return whether a member at one of these URLs has a leader, now or after an election.
 
-    This waits only if a quorum of the voters answers, according to a member at `peer_urls`.
+    This waits only if a quorum of the voters among `members` answers.
     """
     if any(map(client.has_leader, client_urls)):
         return True
-    if not _can_elect(client, peer_urls):
+    voters = [member.peer_url for member in members if member.is_voter]
+    answering = sum(answer is not None for answer in for_each(client.members_or_none, voters))
+    if not voters or answering < quorum(len(voters)):
         return False
     doing("waiting for the election of a leader")
     return any(any(map(client.has_leader, client_urls)) for _ in attempts(_SECONDS))
-
-
-def _can_elect(client: EtcdClient, peer_urls: Iterable[str]) -> bool:
-    members = next(filter(None, map(client.members_or_none, peer_urls)), ())
-    voters = [member.peer_url for member in members if member.is_voter]
-    if not voters:
-        return False
-    answers = for_each(client.members_or_none, voters)
-    return sum(answer is not None for answer in answers) >= quorum(len(voters))

@@ -9,6 +9,7 @@ from etcd_component.agent.decide.peer_reports import (
     PeerReport,
     PeerReports,
 )
+from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, ConnectTimeout
 from etcd_component.shared.io.output import doing
 from etcd_component.shared.members import lifecycle
 
@@ -63,11 +64,20 @@ def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") 
 def stage_in_cluster(
     instance: Instance, state: NodeState, client: EtcdClient, unit: UnitState
 ) -> str:
-    """The state of its membership. If etcd does not serve clients, its peers are queried too."""
+    """The state of its membership. If etcd is down, its peers are queried too."""
     stage = state.stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or client.fault():
         return stage
     # At each start, a removed etcd tells systemd that it is ready, a moment before it exits.
-    if unit.is_active and client.versions_or_none(instance.client_url):
+    if unit.is_active and _is_listening(client, instance.client_url):
         return stage
     return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage
+
+
+def _is_listening(client: EtcdClient, url: str) -> bool:
+    """Return whether etcd answers or hangs. One that has exited refuses or resets at once."""
+    try:
+        client.versions(url)
+    except ApiError as error:
+        return isinstance(error, (AnswerTimeout, ConnectTimeout))
+    return True

@@ -73,12 +73,9 @@ def _start(instance: Instance, client: EtcdClient) -> None:
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """Refuse if there is a leader: the others may be back since a run stopped this member."""
     peer_urls = (instance.peer_url, *(peer.url for peer in record.peers(instance)))
-    urls = {instance.client_url}
-    for url in peer_urls:
-        urls |= {
-            member.client_url for member in client.members_or_none(url) or () if member.started
-        }
-    if election.finds_leader(client, sorted(urls), peer_urls):
+    lists = [members for url in peer_urls if (members := client.members_or_none(url))]
+    urls = {member.client_url for members in lists for member in members if member.started}
+    if election.finds_leader(client, sorted({instance.client_url, *urls}), next(iter(lists), ())):
         refuse(
             Text(
                 "the cluster has a leader, so it has its quorum and needs no restore from {name}."
