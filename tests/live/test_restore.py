@@ -209,6 +209,24 @@ def test_restore_from_a_survivor_recovers_lost_quorum(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
+def test_survivor_whose_start_brings_the_quorum_back_is_not_restored(nodes, project, connect):
+    """The restore starts the survivor to compare its data, and the election then takes seconds."""
+    stack = project.running(inventory(nodes, 3, etcd_election_timeout=5000))
+    client = connect(stack)
+    cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
+    for number in (FIRST, FIRST + 1, FIRST + 2):
+        shell(nodes, number, "systemctl stop etcd")
+    shell(nodes, FIRST + 1, "systemctl start --no-block etcd")
+
+    stack.edit(etcd_restore={"from": "etcd-3", "number": 1})
+    refused = stack.up(check=False)
+    assert refused.status != 0
+    assert "the cluster has a leader, so it has its quorum" in refused.text
+    shell(nodes, FIRST, "systemctl start etcd")
+    assert client.assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
+
+
 @pytest.mark.feature("restore", "disaster-recovery")
 @pytest.mark.slow
 def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
