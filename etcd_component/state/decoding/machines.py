@@ -46,7 +46,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
     # A destroy deletes the step `member` without running it, so the member is there until its node
     # is uninstalled. The state no longer shows an instance that never joined; it counts as one.
     is_survivor = is_destroying and node is not None and not lost
-    is_waiting = not is_survivor and _waits_for_founders(state, name)
+    is_waiting = not is_survivor and _waits_for_founders(state, cluster, name)
     joined = state.result(name, "member")
     if is_survivor and member is None:
         joined = replace(claimed, learner=bool(desired.get("learner")))
@@ -128,11 +128,12 @@ def _has_proof(command: RecordedCommand | None) -> bool:
     return command is not None and proves(command.stdout)
 
 
-def _waits_for_founders(state: LastUpdate, name: str) -> bool:
+def _waits_for_founders(state: LastUpdate, cluster: str, name: str) -> bool:
     # The output of a founding member that waited for others stays in the state after it has joined.
-    # Only members are rolled out.
+    # Only members are rolled out. A removal drops that step first, so a finished update counts too.
     has_waited = state.result(name, "member").member == "waiting"
-    return has_waited and not _has_proof(state.step(name, "rollout"))
+    has_finished = state.is_stashed(resource_names.record(cluster, "ready"))
+    return has_waited and not (has_finished or _has_proof(state.step(name, "rollout")))
 
 
 def _keeps_final_snapshot(state: LastUpdate, cluster: str, name: str, *, is_survivor: bool) -> bool:

@@ -113,8 +113,19 @@ def test_an_unknown_result_is_an_unknown_format(line, problem):
 @pytest.mark.parametrize("member", ["waiting", "running", "joined"])
 def test_a_waiting_founder_has_not_joined(member):
     stdout = {"etcd-1-member": Result(member=member).encode() + LAST}
-    state = state_after(recorded(cluster(1)), without="-rollout", stdout=stdout)
+    state = state_after(
+        recorded(cluster(1)),
+        without=lambda each: each.name.endswith(("-rollout", "-ready")),
+        stdout=stdout,
+    )
     assert record_of(state).instances["etcd-1"].is_member == (member != "waiting")
+
+
+def test_a_founder_that_once_waited_is_a_member_after_a_removal_has_dropped_its_rollout():
+    stdout = {"etcd-3-member": Result(member="waiting").encode() + LAST}
+    state = state_after(recorded(cluster(3)), without="etcd-3-rollout", stdout=stdout)
+    founder = record_of(state).instances["etcd-3"]
+    assert (founder.is_member, founder.bootstrapping) == (True, False)
 
 
 def test_a_state_may_mix_results_with_steps_of_release_0_2():
