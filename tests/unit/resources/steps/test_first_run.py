@@ -35,6 +35,8 @@ def founders(recording: Recording) -> list[str]:
     return list(recording.stash("etcd-bootstrap").inputs["input"][1:])
 
 
+UNFINISHED = (*of_all_instances("rollout"), "-ready")
+"""The ends of the names that a state lacks while a founder waits."""
 SECOND_MOVED = with_second(node=node("10.10.10.99"))
 
 
@@ -139,9 +141,7 @@ def test_a_founder_that_started_but_did_not_join_can_be_corrected() -> None:
     before = recorded(INITIAL)
     state = state_after(
         before,
-        without=lambda resource: resource.name.endswith(
-            ("-1-member", *of_all_instances("rollout"))
-        ),
+        without=lambda resource: resource.name.endswith(("-1-member", *UNFINISHED)),
         stdout={"etcd-2-member": STARTED},
     )
     assert record_of(state).instances["etcd-2"].bootstrapping
@@ -159,9 +159,10 @@ def test_a_founder_that_started_but_did_not_join_can_be_corrected() -> None:
 def test_a_founder_that_began_anew_is_not_run_again_for_its_command_line_alone() -> None:
     waiting = state_after(
         recorded(INITIAL),
-        without=lambda resource: resource.name.endswith(of_all_instances("rollout")),
+        without=lambda resource: resource.name.endswith(UNFINISHED),
         stdout={"etcd-2-member": STARTED},
     )
+    assert record_of(waiting).instances["etcd-2"].bootstrapping
     finished = recorded(INITIAL, before=waiting)
     state = last_update.parse(export(finished, revealed=True))
     assert not record_of(state).instances["etcd-2"].bootstrapping
