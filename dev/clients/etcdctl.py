@@ -23,7 +23,7 @@ from etcd_component.etcd_api import connection
 SECONDS = 30
 _HANG_SECONDS = 120
 """The limit of a whole run, in which etcdctl may wait for one endpoint after another."""
-_PATIENCE = ("--dial-timeout", "--command-timeout")
+_TIMEOUT_FLAGS = ("--dial-timeout", "--command-timeout")
 """By default, etcdctl gives up after 2 s and 5 s, and a busy machine may stall for longer."""
 
 
@@ -59,7 +59,7 @@ class EtcdctlClient:
     ) -> subprocess.CompletedProcess[str]:
         """Run a command that etcd is expected to answer. Timeouts in `argv` stay as they are."""
         given = {word.partition("=")[0] for word in argv}
-        timeouts = (f"{flag}=20s" for flag in _PATIENCE if flag not in given)
+        timeouts = (f"{flag}=20s" for flag in _TIMEOUT_FLAGS if flag not in given)
         return self.run(*argv, *timeouts, **environment)
 
     def __call__(self, *argv: str) -> str:
