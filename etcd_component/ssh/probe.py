@@ -6,7 +6,7 @@ from pathlib import Path
 
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.model.login import Login
-from etcd_component.ssh import client, failures, handshake, launcher_log, route, trial
+from etcd_component.ssh import client, failures, handshake, launcher_log, route, sudoers, trial
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 
@@ -88,7 +88,7 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     if status == client.UNREACHABLE:
         failed = failures.of_login(login, log)
     else:
-        failed = failures.of_sudo(route.effective(login), log)
+        failed = sudoers.refusal(route.effective(login), log)
     if failed:
         hop = login.bastion if failed.at_bastion else login
         mismatch = hop if failed.kind is Kind.HOST_KEY else None

@@ -11,7 +11,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.machine.python import INSTALL_PYTHON
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, failures, launcher_log, route
+from etcd_component.ssh import client, failures, launcher_log, route, sudoers
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind, failure
@@ -82,7 +82,7 @@ def login_failure(login: Login, seconds: float = SECONDS) -> str:
     if status == client.UNREACHABLE:
         return failure_reason(login, status, stderr)
     if status:
-        return failures.of_sudo(route.effective(login), stderr) or ""
+        return sudoers.refusal(route.effective(login), stderr) or ""
     uid = stdout.strip()
     return failures.NOT_ROOT if uid.isdecimal() and int(uid) else ""
 
@@ -93,7 +93,7 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
         return failure(advice)
     if status != client.UNREACHABLE:
         text = _last_words(status, stderr, stdout)
-        refusal = failures.of_sudo(route.effective(login), stderr)
+        refusal = sudoers.refusal(route.effective(login), stderr)
         return refusal or _no_python(login, status, text) or failure(text)
     ended = launcher_log.read(stderr)
     if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:

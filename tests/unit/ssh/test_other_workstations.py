@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.errors import InvalidValue
-from etcd_component.ssh import Login, LoginError, client, failures, host_keys, keys
+from etcd_component.ssh import Login, LoginError, client, failures, host_keys, keys, sudoers
 from etcd_component.ssh.config import HostConfig
 
 
@@ -36,7 +36,7 @@ def test_a_mangled_login_is_refused(user):
 
 def test_sudoers_lines_escape_the_login():
     login = Login("node", 22, r"CORP\jdoe", sudo=True)
-    advice = failures.of_sudo(login, "sudo: sorry, you must have a tty to run sudo")
+    advice = sudoers.refusal(login, "sudo: sorry, you must have a tty to run sudo")
     assert r"`Defaults:CORP\\jdoe !requiretty` and then the line `CORP\\jdoe ALL=" in advice
 
 
