@@ -1,6 +1,8 @@
 """The mocks of `etcd_component.testing`."""
 
+import asyncio
 import logging
+import warnings
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -42,6 +44,7 @@ class EtcdMocks(Mocks):
 
         `outputs` are further outputs of those, by a resource's name or type or a function's token.
         """
+        _ensure_event_loop()  # `set_mocks` needs one, and the caller may pass this object to it.
         self._others = others
         self._outputs = outputs or {}
         self.resources, self.warnings = [], []
@@ -84,6 +87,7 @@ class EtcdMocks(Mocks):
         self.resources, self.warnings = [], []
         logger = logging.Logger(__name__, logging.WARNING)  # noqa: LOG001 - of this run alone
         logger.addFilter(self._keep_warning)
+        _ensure_event_loop()
         pulumi.runtime.set_mocks(self, preview=preview, logger=logger)
         # All tests of a process share the root resource.
         root: Any = pulumi.runtime.get_root_resource()
@@ -105,3 +109,12 @@ class EtcdMocks(Mocks):
     def _keep_warning(self, record: logging.LogRecord) -> bool:
         self.warnings.append(record.getMessage())
         return False
+
+
+def _ensure_event_loop() -> None:
+    """Give this thread an event loop. It has none from Python 3.14 on, or after `asyncio.run`."""
+    # Python 3.12 and 3.13 still create one, but with a warning.
+    with suppress(RuntimeError), warnings.catch_warnings(action="ignore"):
+        if not asyncio.get_event_loop().is_closed():
+            return
+    asyncio.set_event_loop(asyncio.new_event_loop())

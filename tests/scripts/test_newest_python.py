@@ -1,0 +1,65 @@
+"""The package on a workstation with the newest Python, with the locked dependencies."""
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from tests.scripts.host import ROOT
+
+PYTHON = "3.15.1"
+
+IMPORT_ALL = """
+import importlib, pkgutil, warnings, etcd_component
+warnings.filterwarnings("error", module="etcd_component")
+for module in pkgutil.walk_packages(etcd_component.__path__, "etcd_component."):
+    if not module.name.endswith("__main__"):
+        importlib.import_module(module.name)
+        print(module.name)
+"""
+WITH_SET_MOCKS = """
+mocks = EtcdMocks()
+pulumi.runtime.set_mocks(mocks)
+pulumi.runtime.test(program)()
+assert mocks.inputs("etcd-3-member")
+"""
+
+
+def output(*argv, **options):
+    environment = os.environ | {"UV_SYSTEM_CERTS": "true"}
+    return subprocess.check_output(argv, cwd=ROOT, env=environment, text=True, **options)
+
+
+@pytest.fixture(scope="module")
+def python(tmp_path_factory):
+    prefix, venv = output("dev/get-conda", f"python={PYTHON}"), tmp_path_factory.mktemp("venv")
+    output("uv", "venv", "--quiet", "--python", f"{prefix.strip()}/bin/python", venv)
+    locked = output("uv", "export", "--quiet", "--frozen", "--no-emit-project")
+    output("uv", "pip", "sync", "--quiet", "--python", venv, "-", input=locked)
+    assert PYTHON in output(venv / "bin/python", "--version")
+    return venv / "bin/python"
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        pytest.param("test_endpoints()", id="as written"),
+        pytest.param(WITH_SET_MOCKS, id="with set_mocks"),
+        pytest.param(
+            "import asyncio; test_endpoints(); asyncio.run(asyncio.sleep(0)); test_endpoints()",
+            id="after another test has removed the event loop",
+        ),
+    ],
+)
+def test_the_unit_test_in_the_readme_passes(python, call):
+    (source,) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    assert output(python, "-c", f"{source}\n{call}", stderr=subprocess.STDOUT) == ""
+
+
+def test_every_module_loads_without_a_warning(python):
+    assert "etcd_component.cli.main" in output(python, "-c", IMPORT_ALL).split()
+
+
+def test_the_command_line_starts(python):
+    assert "--json" in output(python, "-m", "etcd_component", "status", "--help")
