@@ -16,7 +16,7 @@ from etcd_component.inventory.schema.entries import read_fields
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.values import Located, network, shown
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.model.suggestions import hint
+from etcd_component.model.suggestions import closest, hint
 
 MAX_SERVERS: Final = 1000
 """Of one client."""
@@ -63,6 +63,8 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
             else:
                 if isinstance(hosts.value, str):
                     _refuse_unknown_group(key, others)
+                elif "ansible_host" not in own:
+                    _warn_of_similar_group(Located(key, item.location), others, diagnostics)
                 _check_count(host_ranges.count(key))
                 listed += [entry(item.location, each, own) for each in host_ranges.expanded(key)]
         if len(listed) > MAX_SERVERS:
@@ -130,9 +132,22 @@ def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
 
 def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
     """Keep a misspelt group from passing for the name of a server that is down."""
-    if not (others.has_host(name) or {*".:["} & {*name}):
+    if not _is_machine(name, others):
         fix = f"name a group; for a machine of this name, write a list: [{name}]"
         raise InvalidValue(f"there is no group {shown(name)}", hint(name, others.groups, fix))
+
+
+def _warn_of_similar_group(name: Located, others: OtherHosts, diagnostics: Diagnostics) -> None:
+    """Only warn in a list, where a short name may be an alias in `~/.ssh/config`."""
+    if not _is_machine(name.value, others) and (group := closest(name.value, others.groups)):
+        diagnostics.warn(
+            f"{name.location}: there is no group {shown(name.value)}, so it is taken for a"
+            f" machine; did you mean the group {group}? If it is a machine, list it in any group"
+        )
+
+
+def _is_machine(name: str, others: OtherHosts) -> bool:
+    return others.has_host(name) or bool({*".:["} & {*name})
 
 
 def _options(vars_: Vars, own: Mapping[str, Any], diagnostics: Diagnostics) -> dict[str, Any]:

@@ -24,6 +24,7 @@ from etcd_component.model.errors import (
     InvalidInventory,
     InvalidValue,
 )
+from etcd_component.model.suggestions import hint
 
 GROUPS: Final = "group_vars"
 HOSTS: Final = "host_vars"
@@ -58,6 +59,8 @@ class VarsFolders:
         self._unread: dict[tuple[str, str], list[str]] = {}
         """By folder and group or host: its files with what this program cannot read."""
         self._read: set[str] = set()
+        self._names: dict[str, set[str]] = {GROUPS: set(), HOSTS: set()}
+        """The groups and hosts of the inventory."""
         for folder in (GROUPS, HOSTS):
             for entry in self._listed(str(directory / folder)):
                 self._count = 0
@@ -116,6 +119,7 @@ class VarsFolders:
 
         With `only_etcd`, files that name no parameter of etcd are left for a later call.
         """
+        self._names[folder].add(name)
         vars_: dict[str, Located] = {}
         for path in self.files_of(folder, name):
             self._read.add(path)
@@ -212,18 +216,25 @@ class VarsFolders:
                 self._report_other(directory, used)
         similar = {(folder, name.lower()) for folder, name in used}
         for (folder, name), files in self._entries.items():
-            parts = name.lower().split(".")
-            stems = (".".join(parts[:end]) for end in range(1, len(parts) + 1))
-            is_similar = any((folder, stem) in similar for stem in stems)
+            is_similar = any((folder, stem) in similar for stem in _stems(name.lower()))
             for path in (path for path, _ in files if path not in self._read):
                 names = [each for each in _names_in(path) if is_similar or "etcd_" in each]
                 if names:
                     self._diagnostics.warn(
-                        f"{path} is not read, so it does not set {', '.join(names)}: for each"
-                        f" {folder.removesuffix('_vars')} of the inventory, Ansible reads the first"
-                        " of NAME, NAME.yml, NAME.yaml and NAME.json, and in a directory the files"
-                        " with these extensions"
+                        f"{path} is not read, so it does not set {', '.join(names)}:"
+                        f" {self._why_unread(folder, name)}"
                     )
+
+    def _why_unread(self, folder: str, entry: str) -> str:
+        kind, known = folder.removesuffix("_vars"), self._names[folder]
+        if known.isdisjoint(_stems(entry)):
+            name = Path(entry).stem if Path(entry).suffix in _EXTENSIONS else entry
+            fix = hint(name, known, f"rename {entry} after the {kind} that it is for")
+            return f"the inventory has no {kind} {name}; {fix}"
+        return (
+            f"for each {kind} of the inventory, Ansible reads the first of NAME, NAME.yml,"
+            " NAME.yaml and NAME.json, and in a directory the files with these extensions"
+        )
 
     def _report_other(self, directory: Path, used: set[tuple[str, str]]) -> None:
         other = VarsFolders(directory, Budget(), Diagnostics())
@@ -237,6 +248,12 @@ class VarsFolders:
                     f" {folder} applies only beside the file of etcd:inventoryFile. Move or link"
                     f" its files into {self._directory / folder}, where Ansible reads them too"
                 )
+
+
+def _stems(name: str) -> list[str]:
+    """Return a file's name with each number of its extensions."""
+    parts = name.split(".")
+    return [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
 
 
 def _may_matter(content: str) -> bool:

@@ -44,7 +44,9 @@ ANSIBLE_ALIASES: Final = MappingProxyType(
 """Ansible's alternative names of variables."""
 
 _SSH_OPTIONS: Final = Text(
-    "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in {etcd:sshBastion}"
+    "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in {etcd:sshBastion}."
+    " A ProxyCommand, a certificate and most other options also need {etcd:sshTransport} set to"
+    " openssh"
 )
 _SSH_PASSWORD: Final = (
     "SSH passwords are not supported; run `ssh-copy-id USER@HOST` once for each machine"  # noqa: S105

@@ -51,6 +51,21 @@ def test_spellings(read, hosts):
     assert [*logins(read(tree(hosts=hosts))[0])] == [A, B]
 
 
+@pytest.mark.parametrize(
+    "hosts",
+    [["master", "replicas"], ["Replica"], {"replicas": None}, [{"replcia": {"ansible_port": 2}}]],
+    ids=str,
+)
+def test_a_name_in_a_list_that_resembles_a_group_gets_a_warning(read, hosts):
+    assert "did you mean the group replica?" in " ".join(read(tree(hosts=hosts))[1])
+
+
+@pytest.mark.parametrize("host", ["db1", "replica2", {"replica1": {"ansible_host": B}}], ids=str)
+def test_a_machine_gets_no_such_warning(read, host):
+    given = tree(hosts=[host]) | {"any": {"hosts": {"replica2": None}}}
+    assert "did you mean" not in " ".join(read(given)[1])
+
+
 def test_the_other_fields(read):
     fields = {"directory": "/etc/patroni/etcd/", "owner": "pg", "config": "/etc/patroni.yml"}
     (cluster,), _ = read(tree(hosts=A, unit="patroni@16-main", restart="no", **fields))

@@ -903,6 +903,7 @@ def test_an_inefficient_number_of_voters_gets_a_warning(
             "experimental-memory-mlock has another name in etcd 3.6; using memory-mlock: True",
         ),
         ({"ansible_ssh_common_args": "-J gate"}, "etcd:sshBastion"),
+        ({"ansible_ssh_common_args": "-o ProxyCommand=tunnel"}, "etcd:sshTransport set to openssh"),
         ({"ansible_become_password": "x"}, "sudo must not require a password"),
     ],
 )

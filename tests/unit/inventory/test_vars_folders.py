@@ -55,6 +55,12 @@ def test_numbers_and_logins_can_be_in_host_vars(loaded, text):
     [
         ({"group_vars/etcd.yml.txt": GUARD}, "etcd.yml.txt is not read, so it does not set etcd_s"),
         ({"group_vars/ectd.yml": GUARD}, "ectd.yml is not read"),
+        ({"group_vars/ectd.yml": GUARD}, "has no group ectd; did you mean etcd?"),
+        ({"group_vars/dcs.yml": GUARD}, "has no group dcs; rename dcs.yml after the group"),
+        ({"group_vars/dcs/main.yml": GUARD}, "has no group dcs; rename dcs after the group"),
+        ({"host_vars/192.0.2.1": "etcd_seq: 2"}, "has no host 192.0.2.1; rename"),
+        ({"group_vars/web.txt": GUARD}, "Ansible reads the first of NAME"),
+        ({"host_vars/w.txt": "etcd_seq: 2"}, "Ansible reads the first of NAME"),
         ({"group_vars/Etcd.yml": "ansible_user: a"}, "does not set ansible_user"),
         ({"group_vars/etcd.yml": "", "group_vars/etcd.yaml": GUARD}, "etcd.yaml is not read"),
         ({"group_vars/etcd/a.txt": GUARD}, "a.txt is not read"),
