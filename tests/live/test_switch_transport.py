@@ -3,11 +3,9 @@
 import json
 import re
 import shlex
-import shutil
 from pathlib import Path
 
 import pytest
-import yaml
 
 from dev.clients.writer import LIGHT, Writer
 from dev.driver.quick import REAL_EXPORT
@@ -17,8 +15,11 @@ from dev.nodes.inspection import FIRST, logins, processes, shell, traces
 from dev.nodes.proxied import OUTER, behind_proxies
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES, NODES
+from tests.live.person import person
 from tests.live.runs import assert_refused, up, words
 from tests.node.members import eventually
+
+__all__ = ["person"]
 
 pytestmark = pytest.mark.feature("openssh")
 
@@ -34,19 +35,6 @@ cluster = EtcdCluster("etcd", {"options": {"bcrypt-cost": 4}, **json.loads(os.en
 for name, value in by_cluster({"etcd": cluster.outputs}).items():
     pulumi.export(name, value)
 """
-
-
-@pytest.fixture
-def person(lab, tmp_path):
-    """The environment of a person who has the lab's key in ~/.ssh/config, and in no site file."""
-    folder = tmp_path / ".ssh"
-    folder.mkdir(mode=0o700)
-    shutil.copy(lab.private_key, folder / "lab")
-    (folder / "config").write_text(f"IdentityFile {folder}/lab\n")
-    site = yaml.safe_load(lab.site_file.read_text())
-    del site["sshPrivateKeyFile"], site["sshUser"]
-    (tmp_path / "site.yaml").write_text(yaml.safe_dump(site))
-    return {"HOME": str(tmp_path), "ETCD_SITE": str(tmp_path / "site.yaml")}
 
 
 @pytest.fixture
