@@ -110,7 +110,7 @@ class Visit:
         )
         for target, program in sorted(pairs, key=lambda pair: pair[1].role == "leader"):
             is_wanted = (
-                not program.has_loaded_login
+                not (program.has_loaded_login or program.member_key in self._request.spared)
                 if self._request.kind == PATRONI
                 else program.reload_is_due
             )

@@ -48,6 +48,7 @@ def of_program(
         _identified(installation, found),
         problem=obstacle(request, changes, result),
         overrides=_overrides(request, changes, result),
+        keeps_login=_keeps_login(request, changes, result),
     )
     in_effect = found.access
     if process and found.is_patroni:
@@ -179,6 +180,14 @@ def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramCon
     own = changes.place.directory / f"{request.kind}.yml"
     reads_own = own.name in changes.files and result.reads(own)
     return reads_own or bool(changes.link or file_to_edit(request, result))
+
+
+def _keeps_login(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
+    return not _is_connected(request, changes, result) or any(
+        "password" in configuration.etcd_section(request.kind, layer)
+        for name, layer in result.layers.items()
+        if Path(name) not in result.texts
+    )
 
 
 def _overrides(

@@ -1,17 +1,19 @@
 """Rounds of visits to the servers of a cluster's clients, and what they have found."""
 
+import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.model import Client, Login, Node
 from etcd_component.plan.delivery import shown
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
     LOOK,
@@ -27,6 +29,8 @@ from etcd_component.ssh import route
 Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
 
 _MOST_VISITS = 32
+LEADER_SECONDS, POLL_SECONDS = 45.0, 1.0
+"""How long a restart of vip-manager waits for the leader key, and how often that is read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +54,7 @@ class ClientOnServer(NamedTuple):
 class _Stop(NamedTuple):
     parcel: Parcel
     server: Node
+    spared: tuple[str, ...] = ()
 
     @property
     def place(self) -> ClientOnServer:
@@ -89,24 +94,64 @@ class Courier:
         self._round(_stops(parcels), LOOK)
 
     def deliver(self, parcels: Iterable[Parcel]) -> None:
-        """Write the files, and reload where the login is new: replicas first, then primaries."""
+        """Write the files, reload each Patroni whose login is new, then restart other programs."""
         stops = _stops(parcels)
         self._round(stops, WRITE)
-        due = {stop.place: programs for stop in stops if (programs := self._to_reload(stop))}
-        if not due:
-            return
+        due = [stop for stop in stops if self._to_reload(stop)]
+        if patronis := [stop for stop in due if stop.parcel.client.kind == PATRONI]:
+            self._reload_replicas_first(patronis)
+        self._restart([stop for stop in due if stop.parcel.client.kind != PATRONI])
+
+    def _reload_replicas_first(self, stops: Sequence[_Stop]) -> None:
+        """Order the Patronis and not the servers, since one server may run several scopes."""
         reading = self._read()
-        leading = {at for at in due if any(_leads(each, reading) for each in due[at])}
-        replicas = [stop for stop in stops if stop.place in due.keys() - leading]
-        self._round(replicas, RELOAD)
-        # In a paused or accepted scope the old login ends anyway, so the primary needs the new one.
+        due = [(stop.place, each) for stop in stops for each in self._to_reload(stop)]
+        replicas = [(at, each) for at, each in due if not _leads(each, reading)]
+        primaries = [(at, each) for at, each in due if _leads(each, reading)]
+        self._reload(stops, replicas)
+        # In an accepted scope the old login ends anyway, so the primary needs the new one.
         troubled = {
-            prefix
-            for prefix in self._failed_scopes(replicas, due)
-            if not shown.may_be_cut_off(prefix, reading, self._accepted)
+            each.prefix
+            for at, each in replicas
+            if not (self._has_loaded(at, each) or is_accepted(each.prefix, self._accepted))
         }
-        self.spared |= {at for at in leading if any(each.prefix in troubled for each in due[at])}
-        self._round([stop for stop in stops if stop.place in leading - self.spared], RELOAD)
+        self.spared |= {at for at, each in primaries if each.prefix in troubled}
+        self._reload(stops, [(at, each) for at, each in primaries if each.prefix not in troubled])
+
+    def _reload(
+        self, stops: Iterable[_Stop], chosen: Sequence[tuple[ClientOnServer, ClientProgram]]
+    ) -> None:
+        visits = []
+        for stop in stops:
+            if keys := {each.member_key for at, each in chosen if at == stop.place}:
+                others = {each.member_key for each in self.reports[stop.place].programs} - keys
+                visits.append(stop._replace(spared=tuple(sorted(others))))
+        self._round(visits, RELOAD)
+
+    def _restart(self, stops: Sequence[_Stop]) -> None:
+        """vip-manager misses a key that is created while it starts, and then takes no address."""
+        missing = self._await_leaders({_leader_key(stop) for stop in stops} - {""})
+        self._round([stop for stop in stops if _leader_key(stop) not in missing], RELOAD)
+        for stop in stops:
+            if (key := _leader_key(stop)) in missing:
+                report = self.reports[stop.place]
+                error = (
+                    f"a restart could lose the virtual IP, because the key {key} was not seen."
+                    " Fix: update again once `patronictl list` shows the Leader"
+                )
+                self.reports[stop.place] = replace(report, error=report.error or error)
+
+    def _await_leaders(self, keys: set[str]) -> set[str]:
+        """Return those of the keys that a quorum has not confirmed in time."""
+        end = time.monotonic() + LEADER_SECONDS
+        while keys:
+            reading = self._read()
+            scopes = () if reading.is_stale else reading.scopes
+            missing = keys - {f"{each.prefix}leader" for each in scopes if each.leader}
+            if not missing or time.monotonic() >= end:
+                return missing
+            time.sleep(POLL_SECONDS)
+        return keys
 
     def _to_reload(self, stop: _Stop) -> list[ClientProgram]:
         parcel = stop.parcel
@@ -117,16 +162,11 @@ class Courier:
             if each.reload_is_due or (needs_proof and each.is_running and not each.has_loaded_login)
         ]
 
-    def _failed_scopes(
-        self, stops: Iterable[_Stop], due: Mapping[ClientOnServer, Sequence[ClientProgram]]
-    ) -> set[str]:
-        failed: set[str] = set()
-        for stop in stops:
-            if stop.parcel.client.kind == PATRONI:
-                after = self.reports[stop.place].programs
-                loaded = {(p.prefix, p.name) for p in after if p.is_running and p.has_loaded_login}
-                failed |= {p.prefix for p in due[stop.place] if (p.prefix, p.name) not in loaded}
-        return failed
+    def _has_loaded(self, place: ClientOnServer, program: ClientProgram) -> bool:
+        return any(
+            each.member_key == program.member_key and each.is_running and each.has_loaded_login
+            for each in self.reports[place].programs
+        )
 
     def _round(self, stops: Iterable[_Stop], mode: Mode) -> None:
         by_login: dict[Login, list[_Stop]] = defaultdict(list)
@@ -134,7 +174,9 @@ class Courier:
             by_login[stop.server.login].append(stop)
 
         def ask(login: Login) -> Sequence[DeliveryReport]:
-            requests = [_request(stop.parcel, mode) for stop in by_login[login]]
+            requests = [
+                replace(_request(stop.parcel, mode), spared=stop.spared) for stop in by_login[login]
+            ]
             if login in self._silent:
                 return [
                     DeliveryReport(r.client, self._silent[login], has_answered=False)
@@ -186,6 +228,13 @@ def _request(parcel: Parcel, mode: Mode) -> DeliveryRequest:
         former_names=parcel.former_names,
         tries_login=mode == RELOAD or (mode == WRITE and bool(parcel.proves)),
     )
+
+
+def _leader_key(stop: _Stop) -> str:
+    """Return the key of Patroni that a vip-manager follows; empty for any other program or key."""
+    client = stop.parcel.client
+    key = client.permission.key
+    return key if client.kind == VIP_MANAGER and key.endswith("/leader") else ""
 
 
 def _leads(program: ClientProgram, reading: ScopesReading) -> bool:

@@ -52,6 +52,8 @@ class DeliveryRequest:
     """The clients that this one succeeds, whose directories it takes over."""
     tries_login: bool = True
     """If false, a visit that changes nothing skips the login, and learns no role."""
+    spared: tuple[str, ...] = ()
+    """The `member_key` of each Patroni that RELOAD leaves alone."""
 
 
 @dataclass(frozen=True)
@@ -101,6 +103,8 @@ class ClientProgram:
     """Whether it has another scope or DCS, and is left alone; `problem` says which."""
     overrides: tuple[str, ...] = ()
     """The variables, flags and files whose values beat the delivered ones."""
+    keeps_login: bool = False
+    """Whether its login comes from a variable, flag or file that no delivery changes."""
     needs_restart: bool = False
     """Whether a Patroni runs with other paths, or another program is older than its files."""
     has_loaded_login: bool = False
@@ -116,6 +120,11 @@ class ClientProgram:
     """`/NAMESPACE/SCOPE/`, with Citus `/NAMESPACE/SCOPE/GROUP/`."""
     role: str = ""
     """`leader` or `replica`, by Patroni's keys; empty if it has none, or they were not read."""
+
+    @property
+    def member_key(self) -> str:
+        """The key of a Patroni in etcd, which tells it from the others on its server."""
+        return f"{self.prefix}members/{self.name}"
 
 
 @dataclass(frozen=True)

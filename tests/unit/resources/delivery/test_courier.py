@@ -1,0 +1,102 @@
+"""The order of reloads and restarts: replicas, primaries, the leader key, and then vip-manager."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Permission
+from etcd_component.plan.delivery.shown import Successor
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.resources.delivery import courier
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
+from etcd_component.shared.protocol.delivery import RELOAD, ClientProgram, DeliveryReport
+from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
+from tests.waiting import NEVER
+
+LEADERS = {"/pg/a/": PRIMARY, "/pg/b/": REPLICA}
+LED = ScopesReading(tuple(Scope(prefix, leader=name) for prefix, name in LEADERS.items()))
+LEADERLESS = ScopesReading((Scope("/pg/a/"), LED.scopes[1]))
+WIDE = replace(MAIN, permission=Permission("readwrite", "prefix", "/pg/"))
+VIP = replace(
+    MAIN, name="vip", kind="vip-manager", permission=Permission("read", "key", "/pg/a/leader")
+)
+
+
+class Servers:
+    """Each has the primary of one scope, the replica of the other, and a vip-manager."""
+
+    def __init__(self, *readings, failing=""):
+        self.readings, self.failing, self.events = [*readings], failing, []
+
+    def deliver(self, *clients):
+        bundles = (
+            ClientBundle("etcd", c.name, c.kind, c.permission.key, (), "new", "ca", "cert", "key")
+            for c in clients
+        )
+        parcels = [
+            courier.Parcel(*each, (), Successor.LOGIN)
+            for each in zip(clients, bundles, strict=True)
+        ]
+        done = courier.Courier(self.visit, self.read, (), parcels)
+        done.deliver(parcels)
+        return done
+
+    def read(self):
+        self.events.append("read")
+        return self.readings.pop(0) if self.readings[1:] else self.readings[0]
+
+    def visit(self, login, requests):
+        return [
+            DeliveryReport(each.client, programs=tuple(self.serve(login.host, each)))
+            for each in requests
+        ]
+
+    def serve(self, address, request):
+        for prefix in LEADERS if request.kind == "patroni" else [""]:
+            program = ClientProgram(is_running=True, name=address, prefix=prefix)
+            role = "primary" if LEADERS.get(prefix) == address else "replica"
+            event = f"{role} {prefix}" if prefix else "restart"
+            if request.mode == RELOAD and program.member_key not in request.spared:
+                self.events.append(event)
+            has_loaded = event in self.events and event != self.failing
+            yield replace(program, has_loaded_login=has_loaded, reload_is_due=not has_loaded)
+
+
+def test_all_replicas_come_first_although_each_server_has_a_primary():
+    servers = Servers(LED)
+    servers.deliver(VIP, WIDE)
+    order = " ".join(each.split()[0] for each in servers.events)
+    assert order == "read replica replica primary primary read restart restart"
+
+
+def test_a_failed_replica_spares_only_the_primary_of_its_scope():
+    servers = Servers(LED, failing="replica /pg/a/")
+    assert servers.deliver(WIDE).spared == {("main", PRIMARY)}
+    assert servers.events[3:] == ["primary /pg/b/"]
+
+
+def test_vip_manager_waits_for_the_leader_key(monkeypatch):
+    monkeypatch.setattr(courier, "POLL_SECONDS", 0)
+    monkeypatch.setattr(courier, "LEADER_SECONDS", NEVER)
+    servers = Servers(ScopesReading(), LEADERLESS, LED)
+    servers.deliver(VIP)
+    assert servers.events == ["read", "read", "read", "restart", "restart"]
+
+
+@pytest.mark.parametrize(
+    "reading", [LEADERLESS, ScopesReading(error="timed out"), replace(LED, is_stale=True)]
+)
+def test_vip_manager_keeps_running_without_the_leader_key(monkeypatch, reading):
+    monkeypatch.setattr(courier, "LEADER_SECONDS", 0)
+    servers = Servers(reading)
+    assert "/pg/a/leader was not seen" in servers.deliver(VIP).reports_of("vip")[PRIMARY].error
+    assert "restart" not in servers.events
+
+
+@pytest.mark.parametrize(
+    "edit", [{"kind": "generic"}, {"permission": Permission("read", "key", "/active")}]
+)
+def test_a_program_that_follows_no_patroni_waits_for_nothing(edit):
+    servers = Servers(LEADERLESS)
+    servers.deliver(replace(VIP, **edit))
+    assert servers.events == ["restart", "restart"]
