@@ -21,6 +21,12 @@ EACH_GROUP = "in each scope and Citus group"
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
 """A command that fails for a wrong password or a key that only root reads, as no reload does."""
+SHOW_ADDRESS = "ip -o address show to VIRTUAL_IP"
+AFTER_LEADER = (
+    f"only once `patronictl list` shows the Leader; then `{SHOW_ADDRESS}` must print a line on the"
+    " primary alone"
+)
+"""When to restart vip-manager, which misses a leader key that is created while it starts."""
 ASK_STATUS = "`etcd-cluster status` must find no problem on the servers of Patroni's client"
 """For a client with `hosts`, this replaces all commands that read or try its files."""
 LOG = (

@@ -63,7 +63,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
-    """Name the servers that a pause, an accepted demotion or a half-done edit leaves behind."""
+    """Name the servers that an accepted demotion or a half-done edit leaves behind."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for ending in seen.endings:
@@ -75,7 +75,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 lines = by_hand(Action.DECIDE, join(_NEXT_LINE, [*map(str, found), steps]))
                 text = Coded(
                     "client-servers-left-behind",
-                    "{event}, although these are not ready",
+                    "{event}, although these are not ready, and may be locked out",
                     event=ending.event,
                 )
                 yield Problem(plan.place, text, lines, is_warning=True, separator=":\n  ")
@@ -95,7 +95,7 @@ class Evidence:
         """Return the obstacles for which the edit is refused."""
         found = [] if ending.has_begun else self.endangered(ending)
         accepted = self._plan.cluster.settings.accept_demotion
-        return [each for each in found if not shown.is_waived(each, self.view.reading, accepted)]
+        return [each for each in found if not shown.is_waived(each, accepted)]
 
     def endangered(self, ending: Ending) -> list[HandoverObstacle]:
         """Return the obstacles of all clients that the edit may cut off."""
@@ -199,8 +199,5 @@ def _ways(
     if all(each.prefixes for each in found):
         names = {each.prefix: each.name for each in seen.view.reading.scopes}
         scopes = sorted({names.get(prefix, prefix) for each in found for prefix in each.prefixes})
-        sees_all = all(each.reason is not Reason.UNKNOWN_SERVERS for each in found)
-        can_pause = sees_all and seen.view.live and not seen.view.write_obstacle
-        pause = f"pause Patroni in {join_words(scopes)}, or " if can_pause else ""
         accept = accepting(scopes, plan.cluster.settings.accept_demotion)
-        yield f"To go on without them, {pause}accept a demotion with " + accept
+        yield "To lock them out instead, accept a demotion with " + accept

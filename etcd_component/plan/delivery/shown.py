@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, Flag, auto
 
 from etcd_component.advice.clients import KUBERNETES, PATRONI, VIP_MANAGER
+from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
@@ -89,7 +90,7 @@ def obstacles(
     whose servers may run members of the same scopes.
     """
     found = unshown(client, reports, reading, successor, others=others)
-    return [each for each in found if not is_waived(each, reading, accepted)]
+    return [each for each in found if not is_waived(each, accepted)]
 
 
 def unshown(
@@ -100,7 +101,7 @@ def unshown(
     *,
     others: Iterable[DeliveryReport] = (),
 ) -> list[HandoverObstacle]:
-    """Return all obstacles, also those of scopes that are paused or whose demotion is accepted."""
+    """Return all obstacles, also those of scopes whose demotion is accepted."""
     listed = [each.address for each in client.delivery.servers] if client.delivery else []
     unasked = DeliveryReport(client.name, "it was not asked", has_answered=False)
     reports = dict.fromkeys(listed, unasked) | {**reports}
@@ -133,24 +134,20 @@ def without_successor(
     found = [*_of_keys(handover.keys, reading)]
     for scope in scopes_of(PATRONI, handover.keys, reading):
         if scope.servers and not scope.prefix.startswith(keys):
-            text = f"scope {scope.name} may still use {handover.client}"
+            members = join_words(map(member_title, scope.servers))
+            text = f"scope {scope.name} may still use {handover.client} on {members}"
             fix = f"declare a client with `hosts` for {scope.prefix}"
             found.append(_obstacle("", Reason.UNLISTED, text, fix, scope.prefix))
-    return [each for each in found if not is_waived(each, reading, accepted)]
+    return [each for each in found if not is_waived(each, accepted)]
 
 
-def is_waived(
-    obstacle: HandoverObstacle, reading: ScopesReading, accepted: Collection[str]
-) -> bool:
-    """Tell whether each scope that may depend on the server is paused or may be demoted."""
-    return bool(obstacle.prefixes) and all(
-        may_be_cut_off(each, reading, accepted) for each in obstacle.prefixes
-    )
+def is_waived(obstacle: HandoverObstacle, accepted: Collection[str]) -> bool:
+    """Tell whether each scope that may depend on the server may be demoted.
 
-
-def may_be_cut_off(prefix: str, reading: ScopesReading, accepted: Collection[str]) -> bool:
-    """Tell whether a scope is paused or may be demoted."""
-    return is_accepted(prefix, accepted) or _is_paused(prefix, reading)
+    A pause does not count: it only defers the demotion, and does not protect vip-manager.
+    """
+    prefixes = obstacle.prefixes
+    return bool(prefixes) and all(is_accepted(each, accepted) for each in prefixes)
 
 
 def scopes_of(kind: str, keys: str, reading: ScopesReading) -> list[Scope]:
@@ -165,9 +162,9 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
     return [each for report in reports for each in report.programs if not each.is_foreign]
 
 
-def _is_paused(prefix: str, reading: ScopesReading) -> bool:
-    scope = None if reading.is_stale else reading.scope(prefix)
-    return bool(scope and scope.stays_paused and (scope.is_paused or scope.is_live))
+def member_title(member: Server) -> str:
+    """Return the name of a member of Patroni, with its addresses."""
+    return f"{member.name} ({join_words(member.hosts)})" if member.hosts else member.name
 
 
 def _served_by(address: str, client: Client, scopes: Sequence[Scope]) -> tuple[str, ...]:
@@ -251,7 +248,7 @@ def _of_process(
     if not program.needs_restart or rereads:
         return None
     is_automatic = client.delivery and client.delivery.restart
-    fix = f"{_restart(client, program)}, or turn `restart` on for {client.name}"
+    fix = f"turn `restart` on for {client.name}, or {_restart(client, program)}"
     text = f"{who} has not restarted with its new files{cause}"
     return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
 
@@ -273,7 +270,7 @@ def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
 def _restart(client: Client, program: ClientProgram) -> str:
     restart = f"run `systemctl restart {program.unit}` there" if program.unit else "restart it"
     if client.kind != PATRONI:
-        return restart
+        return f"{restart}, but {AFTER_LEADER}" if client.kind == VIP_MANAGER else restart
     patronictl = f"patronictl -c {program.config}" if program.config else "patronictl"
     return (
         f"pause it with `{patronictl} pause --wait`, {restart}, and `resume` once `list` shows"
@@ -334,8 +331,7 @@ def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
 
 
 def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> HandoverObstacle:
-    at = f" ({join_words(member.hosts)})" if member.hosts else ""
-    text = f"{member.name}{at} is a live member of scope {scope.name}"
+    text = f"{member_title(member)} is a live member of scope {scope.name}"
     fix = "add its server there"
     if address := next((each for each in member.hosts if each in reports), ""):
         problems = [each.problem for each in reports[address].programs if each.problem]

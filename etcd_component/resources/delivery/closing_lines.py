@@ -91,7 +91,7 @@ def _open_handover(done: Procedure, handover: Handover, causes: list[str]) -> st
         return _paragraph(head, [*dict.fromkeys(done.errors), fix])
     fix = _AGAIN
     if handover.kind == PATRONI:
-        fix += Text(". To go on without that, pause the scope or list it in {etcd_accept_demotion}")
+        fix += Text(". To lock those servers out instead, list the scope in {etcd_accept_demotion}")
     verb = "stay" if " and " in what or what.endswith("certificates") else "stays"
     return _paragraph(f"client {name}: {what} {verb} valid for now", [*causes, fix])
 

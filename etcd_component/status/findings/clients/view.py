@@ -26,7 +26,7 @@ class ClientsView:
             yield ServerRow(client.name, address, report)
 
     def obstacles(self, client: Client) -> list[HandoverObstacle]:
-        """Return all that is not shown to have the client's files, also in a paused scope."""
+        """Return all that is not shown to have the client's files, also in an accepted scope."""
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]
         return unshown(client, servers[client.name], self.reading, ~Successor(0), others=others)

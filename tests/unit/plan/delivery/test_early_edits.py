@@ -131,8 +131,10 @@ def test_shown_servers_need_no_reset_and_no_check(before, after):
 
 @STEPS
 @pytest.mark.parametrize("second", [DOWN, running(settings=BEHIND)])
-def test_the_next_step_waits_for_each_server(before, after, second):
-    stack = rotation(before, after, second=second)
+@pytest.mark.parametrize("paused", [False, True])
+def test_the_next_step_waits_for_each_server(before, after, second, paused):
+    stack = rotation(before, after, served(paused=paused), second=second)
+    assert "pause" not in refusal(stack)
     assert Code("client-servers-not-ready") in refusals(stack)
     text = refusal(stack)
     assert SECOND in text
@@ -142,9 +144,8 @@ def test_the_next_step_waits_for_each_server(before, after, second):
 
 
 @STEPS
-def test_a_pause_an_acceptance_or_a_half_done_step_only_warns(before, after):
+def test_an_acceptance_or_a_half_done_step_only_warns(before, after):
     for stack in (
-        rotation(before, after, served(paused=True), second=DOWN),
         rotation(before, {**after, "accept_demotion": ("main",)}, second=DOWN),
         rotation(before, after, second=DOWN, has_begun=True),
     ):
@@ -198,6 +199,7 @@ def test_a_serial_number_in_use_is_not_revoked():
     after = hosted(revoked=(f"{BEHIND.serial:x}",))
     assert SECOND in refusal(review(after, second=running(settings=BEHIND)))
     assert SECOND in refusal(review(after, second=DOWN))
+    assert SECOND in refusal(review(after, served(paused=True), second=DOWN))
     assert not refusal(review(after))
 
 

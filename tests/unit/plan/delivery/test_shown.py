@@ -52,11 +52,10 @@ def reasons(second, *scopes, client=HOSTED, accepted=(), of=Successor.LOGIN, oth
         (DeliveryReport("pg"), Reason.UNLISTED),
     ],
 )
-def test_each_reason_holds_unless_the_scope_is_paused_or_accepted(report, reason):
+def test_each_reason_holds_unless_the_scope_is_accepted(report, reason):
     assert reasons(report) == reasons(report, accepted=["other"]) == [reason]
     assert not reasons(report, accepted=["main"])
-    assert not reasons(report, served(paused=True))
-    assert reasons(report, served(paused=True, is_paused=False))
+    assert reasons(report, served(paused=True)) == [reason]
 
 
 def test_only_the_successor_in_question_counts():
@@ -83,7 +82,7 @@ def test_nothing_seen_is_not_shown():
         assert obstacles(client, {}, ScopesReading(scopes), (), Successor.LOGIN)
 
 
-def test_unreadable_keys_prove_neither_the_members_nor_a_pause():
+def test_unreadable_keys_do_not_prove_the_members():
     unknown = [Reason.UNKNOWN_SERVERS]
     assert reasons(running(), error="timed out") == unknown
     assert reasons(running(), served(paused=True), is_stale=True) == unknown
@@ -102,7 +101,7 @@ def test_one_scope_waives_nothing_for_those_that_the_keys_may_hide():
 def test_each_scope_of_a_prefix_counts_by_itself():
     other = served("other", servers=ELSEWHERE)
     assert not reasons(running(), served(), other)
-    assert reasons(DOWN, served(paused=True), other, client=WIDE) == [Reason.UNLISTED]
+    assert reasons(DOWN, served(), other, client=WIDE, accepted=["main"]) == [Reason.UNLISTED]
     assert reasons(DOWN, served(), other, client=WIDE, accepted=["other"]) == [Reason.NO_ANSWER]
 
 
@@ -126,6 +125,7 @@ def test_other_programs_must_restart_and_need_no_keys():
     generic, stale = replace(HOSTED, kind="generic"), running(needs_restart=True)
     assert not reasons(running(), client=vip, error="timed out")
     assert reasons(stale, client=vip) == [Reason.NEEDS_RESTART]
+    assert reasons(stale, served(paused=True), client=vip) == [Reason.NEEDS_RESTART]
     assert not reasons(stale, client=vip, accepted=["main"])
     assert reasons(stale, served(paused=True), client=generic) == [Reason.NEEDS_RESTART]
     assert reasons(DeliveryReport("pg"), client=generic) == [Reason.OUTDATED]

@@ -97,14 +97,16 @@ def test_after_a_kill_a_server_is_down(step, down):
 
 
 @each_step
-def test_without_hosts_a_killed_handover_ends_only_in_a_pause(step):
+def test_without_hosts_a_killed_handover_ends_only_if_that_is_accepted(step):
     world = killed(step, PASSWORD, password="new")
     world.visits.clear()
     orphan, client = replace(RESUMED, successors=()), replace(MAIN, delivery=None)
     assert "scope main may still use" in warned(world.update(orphan, client=client, password="new"))
     assert world.gaps == []
     world.is_paused = True
-    assert "before its resume" in warned(world.update(orphan, client=client, password="new"))
+    assert not world.update(orphan, client=client, password="new").finished
+    done = world.update(orphan, client=client, password="new", accepted=["main"])
+    assert "before its resume" in warned(done)
     assert (world.users, world.visits) == ({"main": "new"}, [])
 
 
@@ -117,14 +119,17 @@ def test_a_killed_rename_is_finished(step):
 
 @each_edit
 @pytest.mark.parametrize("fault", ["is_down", "is_full"])
-def test_a_server_that_is_behind_keeps_what_it_has(handover, edit, fault):
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_a_server_that_is_behind_keeps_what_it_has(handover, edit, fault, is_paused):
     world = World()
+    world.is_paused = is_paused
     setattr(world.machines[REPLICA], fault, True)
     done = world.update(handover, **edit)
     assert (world.gaps, done.left.unfinished) == ([], (handover,))
     (warning,) = closing_lines.warnings(done)
     assert "valid for now" in warning
     assert REPLICA in warning
+    assert "pause" not in warning
 
 
 @each_edit
@@ -151,11 +156,10 @@ def test_an_overwritten_server_gets_the_old_password_while_that_is_held():
 
 
 @each_edit
-@pytest.mark.parametrize("accepted", [(), ("main",)], ids=["paused", "accepted"])
-def test_a_paused_or_accepted_scope_waits_for_no_server(handover, edit, accepted):
+def test_an_accepted_scope_waits_for_no_server(handover, edit):
     world = World()
-    world.machines[REPLICA].is_down, world.is_paused = True, not accepted
-    done = world.update(handover, accepted=accepted, **edit)
+    world.machines[REPLICA].is_down = True
+    done = world.update(handover, accepted=["main"], **edit)
     assert done.finished == [handover]
     assert world.machines[PRIMARY].loaded in world.users.items()
     assert f"is locked out.\n  {REPLICA} does not answer" in warned(done)
@@ -164,7 +168,7 @@ def test_a_paused_or_accepted_scope_waits_for_no_server(handover, edit, accepted
 @pytest.mark.parametrize("accepted", [(), ("main",)])
 def test_a_failed_reload_spares_the_primary_unless_its_login_ends_anyway(accepted):
     world = World()
-    world.machines[REPLICA].ignores_reload = True
+    world.machines[REPLICA].ignores_reload = world.is_paused = True
     done = world.update(PASSWORD, password="new", accepted=accepted)
     assert (f"reload {PRIMARY}" in world.changes) is bool(accepted)
     assert (f"the primary on {PRIMARY} was not reloaded" in warned(done)) is not bool(accepted)
