@@ -76,12 +76,24 @@ def export_state(
     return {**exported, "deployment": deployment}
 
 
+def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
+    """Refuse to edit a state with pending operations. No update would clear a pending creation."""
+    if state["deployment"].get("pending_operations"):
+        raise ReportedError(
+            "an update is running, or was interrupted, so the state was not changed. Fix: wait for"
+            f" its end. If it has ended, run `pulumi cancel --stack {stack}` for any lock,"
+            f" then `pulumi refresh --clear-pending-creates --stack {stack}`, which runs no step,"
+            " and repeat this. If the update was creating a resource of your own, omit"
+            " --clear-pending-creates, and Pulumi asks what has become of it"
+        )
+
+
 def import_state(stack: str, state: Mapping[str, Any]) -> None:
     """Replace the state by an exported one; secrets may be plain text."""
     pending = state["deployment"].get("pending_operations") or ()
     # An import drops them, and with them the only trace of what may have been created.
     if any(is_foreign(operation["resource"]) for operation in pending):
-        raise ReportedError(f"the last run was interrupted; run: pulumi refresh --stack {stack}")
+        require_at_rest(stack, state)
     _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))
 
 

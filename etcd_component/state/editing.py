@@ -64,6 +64,19 @@ def rewrite_logins(
     return commands, sorted(unknown)
 
 
+def rewrite_launchers(deployment: Mapping[str, Any]) -> int:
+    """Give every step today's launcher, and return how many had another.
+
+    An update compares a step's inputs, and a deletion runs its outputs. The secrets of the
+    deployment must be plain text.
+    """
+    changed = 0
+    for resource in deployment.get("resources") or ():
+        written = [steps.write_launcher(each) for each in steps.properties_with_login(resource)]
+        changed += any(written)
+    return changed
+
+
 def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, int], str]) -> bool:
     """Pin other host keys, by host and port, in all steps; return whether any has changed.
 

@@ -3,6 +3,7 @@
 `resources/engine/transport.py` registers what is read here.
 """
 
+import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -151,6 +152,20 @@ def write_login(properties: dict[str, Any], login: Login) -> None:
     else:
         before = revealed(properties["connection"])
         properties["connection"] = as_secret(_connection(before, login))
+
+
+def write_launcher(properties: dict[str, Any]) -> bool:
+    """Put today's launcher into a step's inputs or outputs; return whether they had another.
+
+    Its arguments stay as they are. Secrets must be plain text, and remain secrets.
+    """
+    if launcher_text(properties) in {"", launcher.script()}:
+        return False
+    recorded = properties["interpreter"]
+    program = json.loads(recorded["plaintext"]) if is_revealed(recorded) else [*recorded]
+    program[launcher.SCRIPT_INDEX] = launcher.script()
+    properties["interpreter"] = as_secret(program) if is_revealed(recorded) else program
+    return True
 
 
 def write_sudo(properties: dict[str, Any], *, sudo: bool) -> None:

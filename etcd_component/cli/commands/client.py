@@ -38,8 +38,7 @@ def replaced(stack: str, name: str, cluster: str | None) -> None:
     client = find_client(stack, name, cluster)
     recover(stack)
     state = backend.export_state(stack, secrets=False)
-    if state["deployment"].get("pending_operations"):
-        raise ReportedError("an update is running or was interrupted; finish `pulumi up` first")
+    backend.require_at_rest(stack, state)
     if editing.forget_former_files(state["deployment"], client.cluster, name):
         backend.import_state(stack, state)
         terminal.show(f"{name}: recorded that all its machines have the current files")

@@ -1,7 +1,7 @@
-"""The command `relogin`: writes the current logins into the state.
+"""The command `relogin`: writes the current logins and the current launcher into the state.
 
 Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
-update only replaces the login of what it changes anyway, see `rerun_triggers`.
+update only replaces the login and the launcher of what it changes anyway, see `rerun_triggers`.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -29,33 +29,51 @@ from etcd_component.ssh.key_format import fingerprint
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 
+_FLAGS = "--ssh-key FILE, --ssh-user NAME, or both"
+
 
 def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> None:
-    """Write the logins of the inventory, else those of the flags. Raises ReportedError.
+    """Write the launcher, and the logins of the inventory or the flags. Raises ReportedError.
 
-    `host_keys` are the fingerprints of changed host keys. Without other flags, only those change.
+    `host_keys` are the fingerprints of changed host keys. Without other flags, no login changes.
     """
     recover(stack)
     if host_keys:
         _trust(Stack(stack, **flags), host_keys)
-        if not any(flags.values()):
-            return
     source = Stack(stack, **flags)
-    if {*chain.from_iterable(source.previous.transports.values())} == {Transport.OPENSSH}:
+    transports = {*chain.from_iterable(source.previous.transports.values())}
+    if Transport.OPENSSH in transports:
+        _write_launcher(source)
+    if host_keys and not any(flags.values()):
+        return
+    if transports == {Transport.OPENSSH}:
         terminal.show(
-            "relogin is not needed: with the transport openssh, each person logs in by their own"
+            "no login was changed: with the transport openssh, each person logs in by their own"
             " ~/.ssh/config, and an update writes the stack's SSH settings into every step"
         )
         return
     configuration = source.configuration()
+    if configuration or source.ssh_user or source.ssh_key:
+        _write_logins(source, configuration)
+    elif Transport.OPENSSH in transports:
+        terminal.show("no login of the built-in transport was changed: that needs " + _FLAGS)
+    else:
+        raise ReportedError(f"the stack {stack} has no inventory, so name the new login: {_FLAGS}")
+
+
+def _write_launcher(source: Stack) -> None:
+    if count := editing.rewrite_launchers(_editable(source)):
+        backend.import_state(source.name, source.exported)
+        terminal.show(f"wrote this release's script for `ssh` into {count} steps; none of them ran")
+    else:
+        terminal.show("all steps have this release's script for `ssh` already")
+
+
+def _write_logins(source: Stack, configuration: Configuration | None) -> None:
+    stack = source.name
     for cluster in configuration.clusters if configuration else ():
         if problem := transport_switch.of_component(source.previous, cluster, stack):
             raise ReportedError(str(problem))
-    if not (configuration or source.ssh_user or source.ssh_key):
-        raise ReportedError(
-            f"the stack {stack} has no inventory, so name the new login: --ssh-key FILE,"
-            " --ssh-user NAME, or both"
-        )
     deployment = _editable(source)
     today = _with_former_hosts(configuration, source) if configuration else source.login
 
@@ -102,15 +120,14 @@ def _mix_up(login: Login, key: str | None) -> Failure | None:
 
 
 def _editable(source: Stack) -> Mapping[str, Any]:
-    deployment = source.exported["deployment"] or {}
-    if deployment.get("pending_operations"):
-        raise ReportedError("the last update was interrupted; run `pulumi up` first")
+    backend.require_at_rest(source.name, source.exported)
+    deployment: Mapping[str, Any] = source.exported["deployment"]
     return deployment
 
 
 def _trust(source: Stack, fingerprints: Collection[str]) -> None:
     """Put the host keys with these fingerprints into known_hosts and into the state."""
-    configuration = source.configuration()
+    deployment, configuration = _editable(source), source.configuration()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     today += _usable(configuration.servers) if configuration else []
     # A changed host key may be the very obstacle that the last update has recorded.
@@ -136,7 +153,7 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
         except LoginError as error:
             raise ReportedError("; ".join(error.findings[0])) from None
         terminal.show(f"replaced the host key of {name} in {file}")
-    if editing.replace_host_keys(_editable(source), keys):
+    if editing.replace_host_keys(deployment, keys):
         backend.import_state(source.name, source.exported)
     for (host, port), key in keys.items():
         place = host_and_port(host, port)
