@@ -1,10 +1,7 @@
 """A create of three members with each SSH transport, from nearby and from a distance."""
 
-import shutil
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
-
-import yaml
 
 from dev.bench.distance import MILLISECONDS
 from dev.bench.members import SIZE
@@ -20,7 +17,6 @@ _ROWS = {0: "create", MILLISECONDS: f"create, {MILLISECONDS} ms away"}
 
 def compare(site: Site, runs: int, say: Callable[[str], None]) -> str:
     """Return a table. The transports alternate, and so does the one that begins."""
-    _with_own_key(site)
     for transport in Transport:
         _configure(site, transport, 1)
         site.pulumi("preview")  # warms up the caches
@@ -34,15 +30,6 @@ def compare(site: Site, runs: int, say: Callable[[str], None]) -> str:
         figures.append(seconds)
         order.reverse()
     return as_text(figures)
-
-
-def _with_own_key(site: Site) -> None:
-    """Put the lab's key into a home, because OpenSSH's transport refuses an absolute path."""
-    shutil.copy(site.lab.private_key, site.directory / "key")
-    settings = yaml.safe_load(site.lab.site_file.read_text()) | {"sshPrivateKeyFile": "~/key"}
-    file = site.directory / "site.yaml"
-    file.write_text(yaml.safe_dump(settings))
-    site.stack.project.environment |= {"HOME": str(site.directory), "ETCD_SITE": str(file)}
 
 
 def _configure(site: Site, transport: Transport, size: int) -> None:

@@ -45,17 +45,8 @@ def machines(
         settings["sshPrivateKeyFile"] = FlagPath(key)
     nodes = _nodes(hosts, settings | {"sshTransport": ssh_transport})
     if key and any(node.login.uses_openssh for node in nodes):
-        # A stack refuses an absolute path then.
-        login["ansible_ssh_private_key_file"] = as_written(Path(key))
+        login["ansible_ssh_private_key_file"] = paths.as_written(Path(key))
     return nodes, login
-
-
-def as_written(key: Path) -> str:
-    """Return the absolute path of `--ssh-key` as a stack with OpenSSH's transport writes it."""
-    project, home = paths.program_directory(), Path.home()
-    if project == home and key.is_relative_to(home):
-        return f"~/{key.relative_to(home)}"  # A command that is typed there is in no project.
-    return str(paths.portable(key, project, home))
 
 
 def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:

@@ -5,6 +5,7 @@ stacks of a person or a site share; the stack's own values override it.
 """
 
 import json
+import os
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -116,7 +117,7 @@ class BuildContext:
 
 
 class FlagPath(str):
-    """The path of a flag for one command. No state gets it, so it may be anywhere."""
+    """The path of a flag for one command. A relative one starts from the current directory."""
 
     __slots__ = ()
 
@@ -125,7 +126,9 @@ def _as_stored(path: str, base: Path, home: Path) -> Path:
     """Return a key's path for OpenSSH's transport: a relative one must start from the project."""
     if path.startswith(("/", "~/")):
         return Path(path)
-    return paths.portable((base / path).absolute(), paths.program_directory(), home)
+    project = paths.program_directory()
+    file = paths.portable((base / path).absolute(), project, home)
+    return Path(os.path.relpath(file, project)) if file.is_absolute() else file
 
 
 def _resolve(path: str, base: Path, home: Path) -> Path:
@@ -623,7 +626,7 @@ def _key_files(
                 if is_flag
                 else _as_stored(written, bases[key], home)
             )
-            refusals += openssh_logins.key_file_refusals("it", files[key], is_stored=not is_flag)
+            refusals += openssh_logins.key_file_refusals("it", files[key])
         for refusal in refusals:
             diagnostics.error(setting.location, *refusal)
     return files

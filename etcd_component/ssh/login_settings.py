@@ -139,13 +139,11 @@ class LoginSettings:
                 | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
             )
         if self.uses_openssh:
-            file = options.get("private_key_file")
             login = openssh_logins.declared(
                 options["host"],
                 options.get("port") or self.port,
                 options.get("user") or self.user,
-                # `login` refuses an absolute one, and a refused login may still be recorded.
-                file if file and not file.is_absolute() else self.private_key_file,
+                options.get("private_key_file") or self.private_key_file,
                 options.get("host_key"),
             )
             use_sudo = login.sudo and options.get("sudo", self.sudo) is not False
@@ -195,13 +193,13 @@ class LoginSettings:
         yield Hop(trust.config, trust.files, login, trust)
 
     def _require_no_own_key(self, text: str | None, file: Path | None) -> None:
-        """Refuse the keys of a machine or bastion that OpenSSH's transport would have to store."""
+        """Refuse the keys of a machine or bastion that OpenSSH's transport cannot take."""
         findings = [openssh_logins.secret_refusal("`ssh_private_key`")] if text else []
         if self.bastion_private_key:
             findings.append(openssh_logins.secret_refusal("`ssh.bastion_private_key`"))
         if file:
             name = Text("{ansible_ssh_private_key_file}")
-            findings += openssh_logins.key_file_refusals(name, file, is_stored=True)
+            findings += openssh_logins.key_file_refusals(name, file)
         if findings:
             raise LoginError(*findings[0], *findings[1:])
 

@@ -53,20 +53,9 @@ def secret_refusal(name: str) -> tuple[str, str]:
     )
 
 
-def key_file_refusals(name: str, file: Path, *, is_stored: bool) -> Iterator[tuple[str, str]]:
+def key_file_refusals(name: str, file: Path) -> Iterator[tuple[str, str]]:
     """Yield the problem and fix if the launcher cannot get this key file of the setting `name`."""
-    if is_stored and file.is_absolute():
-        yield (
-            Coded(
-                "absolute-key-file",
-                "{name} is the absolute path {file}, which {setting} would store for everyone",
-                name=name,
-                file=str(file),
-                setting=_SETTING,
-            ),
-            "write it with ~/ or relative to the project, or use IdentityFile in ~/.ssh/config",
-        )
-    elif found := re.search(r'["%\\]|\$\{', str(file)):
+    if found := re.search(r'["%\\]|\$\{', str(file)):
         yield (
             Coded(
                 "misread-key-file",

@@ -1,9 +1,10 @@
 """The parts of an OpenSSH login that can be left to this person's configuration."""
 
 from dataclasses import replace
+from pathlib import Path
 
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
-from etcd_component.ssh import config, route
+from etcd_component.ssh import config, paths, route
 from etcd_component.ssh.errors import LoginError
 
 
@@ -11,6 +12,7 @@ def left_open(login: Login) -> Login:
     """Return the login without its user, port and bastion, as far as `ssh` would choose the same.
 
     A user that is left open may be another one for a colleague, so root gets sudo then.
+    A key file in the home or the project is named from there on.
     """
     try:
         own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))
@@ -20,8 +22,10 @@ def left_open(login: Login) -> Login:
     except LoginError:
         return login
     is_own_user = login.user == (own.user or config.DEFAULT_USER)
+    key = Path(login.key_file)
     return replace(
         login,
+        key_file=paths.as_written(key) if key.is_absolute() else login.key_file,
         user=OWN_USER if is_own_user else login.user,
         sudo=login.sudo or (is_own_user and login.user == config.DEFAULT_USER),
         port=OWN_PORT if login.port == own.port else login.port,

@@ -38,9 +38,17 @@ def program_directory() -> Path:
 
 
 def portable(file: Path, project: Path, home: Path) -> Path:
-    """Return an absolute path as every person can write it: from the project on, or with `~/`."""
+    """Return an absolute path from the project on, or with `~/`; outside both, as it is."""
     if file.is_relative_to(project):
         return file.relative_to(project)  # This keeps a `..`, which may follow a symbolic link.
     if file.is_relative_to(home):
         return "~" / file.relative_to(home)
-    return Path(os.path.relpath(file, project))
+    return file
+
+
+def as_written(key: Path) -> str:
+    """Return the absolute path of `--ssh-key` as a stack with OpenSSH's transport writes it."""
+    project, home = program_directory(), Path.home()
+    if project == home and key.is_relative_to(home):
+        return f"~/{key.relative_to(home)}"  # A command that is typed there is in no project.
+    return str(portable(key, project, home))

@@ -320,6 +320,4 @@ def test_a_command_without_a_stack_follows_its_advice_with_any_key(me, folder, t
         connection_flags.machines(*flags)
     (node,), proposed = connection_flags.machines(*flags, "openssh")
     assert works(node.login)
-    written = Path(proposed["ansible_ssh_private_key_file"])
-    assert not written.is_absolute()
-    assert written.samefile(folder / "user")
+    assert Path(proposed["ansible_ssh_private_key_file"]).samefile(folder / "user")

@@ -123,6 +123,13 @@ def test_a_relative_key_file_starts_from_the_project(home, monkeypatch, start):
     assert login(environ={"ETCD_SITE": str(site)}).key_file == "~/keys/b"
 
 
+def test_a_relative_key_file_outside_the_home_stays_relative(home, tmp_path_factory):
+    (site := tmp_path_factory.mktemp("site") / "site.yml").write_text("sshPrivateKeyFile: a\n")
+    stored = login(environ={"ETCD_SITE": str(site)}).key_file
+    assert stored.startswith("../")
+    assert (home / "project" / stored).resolve() == site.with_name("a")
+
+
 def test_a_project_with_main_starts_from_the_programs_directory(home):
     (home / "project/Pulumi.yaml").write_text("main: stacks/\n")
     (site := home / "project/site.yml").write_text("sshPrivateKeyFile: stacks/key\n")
@@ -134,8 +141,7 @@ def test_a_project_with_main_starts_from_the_programs_directory(home):
     [
         ("sshPrivateKey", PRIVATE_KEY, "secret-with-openssh"),
         ("sshPrivateKeyPassphrase", "sesame", "secret-with-openssh"),
-        ("sshPrivateKeyFile", "/keys/a", "absolute-key-file"),
-        ("sshBastionPrivateKeyFile", "/keys/a", "absolute-key-file"),
+        ("sshPrivateKeyFile", "/keys/100%", "misread-key-file"),
         ("sshBastionPrivateKeyFile", 'a"b', "misread-key-file"),
         ("sshPrivateKeyFile", "~/100%", "misread-key-file"),
     ],
@@ -147,9 +153,8 @@ def test_a_setting_that_cannot_apply_is_refused_by_name(name, value, code):
 
 
 def test_the_words_for_the_keys_of_one_machine():
-    error = error_of(load, {KEY_FILE: "/keys/a"})
-    assert error.problem.startswith(f"{KEY_FILE} is the absolute path /keys/a")
-    assert "write it with ~/ or relative to the project" in error.fix
+    error = error_of(load, {KEY_FILE: "/keys/%h"})
+    assert error.problem.startswith(f"{KEY_FILE} has % in its path")
     error = error_of(arguments, {"transport": "openssh"}, ssh_private_key=PRIVATE_KEY)
     assert error.problem.startswith('`ssh_private_key` cannot apply with `ssh.transport="openssh"`')
     assert error.fix.startswith("omit it, and `ssh-add` the key")
@@ -157,11 +162,19 @@ def test_the_words_for_the_keys_of_one_machine():
     assert "`ssh.bastion_private_key`" in error_of(arguments, ssh).problem
 
 
-def test_a_refused_server_is_recorded_without_its_absolute_path():
+def test_an_absolute_key_file_is_stored_as_written(home):
+    for key in "/keys/a", f"{home}/a", f"{home}/project/a":
+        assert login({KEY_FILE: key}).key_file == login(sshPrivateKeyFile=key).key_file == key
+        assert login(sshBastion="gate", sshBastionPrivateKeyFile=key).bastion.key_file == key
+        monitor = load(etcd_monitor={"host": "watch", KEY_FILE: key}).monitor
+        assert monitor.node.login.key_file == key
+
+
+def test_a_server_may_have_an_absolute_key_file():
     hosts = [{"address": "db", KEY_FILE: "/keys/a"}]
     loaded = load({"etcd_clients": {"app": {"kind": "generic", "prefix": "/a/", "hosts": hosts}}})
     (server,) = loaded.servers
-    assert (server.login.obstacle[0], server.login.key_file) == (Code("absolute-key-file"), "")
+    assert (server.login.obstacle, server.login.key_file) == ((), "/keys/a")
 
 
 @pytest.mark.parametrize(

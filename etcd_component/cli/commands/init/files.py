@@ -116,7 +116,7 @@ class Blueprint:
 
     @property
     def _portable_key(self) -> str | None:
-        """The key's path as OpenSSH's transport accepts it."""
+        """The key's path for OpenSSH's transport, where it holds for colleagues too."""
         if not self.ssh_key:
             return None
         key = Path(os.path.normpath(self.ssh_key))
@@ -166,8 +166,10 @@ class Blueprint:
                 f"{self.folder} is a project without {self.stack_file}; write that file, or name"
                 " one of its stacks with --stack"
             )
-        is_absolute = self.ssh_key and self._has(self.file_of_nodes, self.ssh_key)
-        key = self.ssh_key if is_absolute else self._portable_key
+        key = self._portable_key
+        if self.ssh_key:
+            forms = self.ssh_key, os.path.relpath(self.ssh_key, self.folder.resolve())
+            key = next((each for each in forms if self._has(self.file_of_nodes, each)), key)
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
             ("the project in --stack", "Pulumi.yaml", StackName.parse(self.stack).project),

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.text import Text, join, render
-from etcd_component.cli import connection_flags, terminal
+from etcd_component.cli import terminal
 from etcd_component.cli.commands import migrate
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.commands.switch_transport.new_logins import NewLogins
@@ -56,13 +56,9 @@ def run(stack: str, to: str | None, cluster: str | None, **flags: Any) -> None:
 
 def _at_rest(stack: str) -> Mapping[str, Any]:
     """Return the encrypted state. Raises ReportedError if a run is active or was interrupted."""
-    state = backend.export_state(stack, secrets=False)
-    if state["deployment"].get("pending_operations"):
-        raise ReportedError(
-            f"an update is running, or was interrupted. {_UNCHANGED}. Fix: wait for its end; if it"
-            f" has ended, run `etcd-cluster recover {stack}` (or `pulumi refresh`), and repeat this"
-        )
     recover(stack)
+    state = backend.export_state(stack, secrets=False)
+    backend.require_at_rest(stack, state)
     return state
 
 
@@ -109,18 +105,8 @@ def _new_logins(source: Stack, configuration: Configuration | None, wanted: Tran
             "with openssh, the state has only the logins of the stack's settings. Fix: omit"
             " --ssh-user and --ssh-key, and put your own user and key into ~/.ssh/config"
         )
-    return NewLogins(wanted, configuration, None, user, key and _as_stored(key))
-
-
-def _as_stored(key: str) -> str:
-    """Return a key's path as a program names it, which is the same for every person."""
-    path = Path(key).expanduser().absolute()
-    if any(map(path.is_relative_to, (paths.program_directory(), Path.home()))):
-        return connection_flags.as_written(path)
-    raise ReportedError(
-        f"--ssh-key: the state would have the path {path} for everyone. Fix: name the program's"
-        " key file, in the project or below ~/, or omit the flag and use ~/.ssh/config"
-    )
+    key = key and paths.as_written(Path(key).expanduser().absolute())
+    return NewLogins(wanted, configuration, None, user, key)
 
 
 def _require_working(source: Stack, logins: Mapping[RecordedMachine, Login]) -> None:

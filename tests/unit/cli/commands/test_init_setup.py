@@ -455,11 +455,24 @@ def test_the_key_of_a_flag_is_written_in_a_form_that_applies(desk, own_key):
     assert desk.init(flags=f"{flags}.other") == 1
 
 
-def test_a_site_file_with_an_absolute_key_keeps_the_built_in_transport(desk, own_key):
-    Path("site.yml").write_text(f"sshPrivateKeyFile: {own_key}\n")
+@pytest.mark.parametrize(
+    ("more", "transport"), [("", "openssh"), ("sshPrivateKeyPassphrase: sesame", None)]
+)
+def test_a_site_file_gets_openssh_unless_that_refuses_it(desk, own_key, more, transport):
+    Path("site.yml").write_text(f"sshPrivateKeyFile: {own_key}\n{more}")
     desk.shell = {"ETCD_SITE": "site.yml"}
     assert desk.init(flags="--files-only") == 0
-    assert "etcd:sshTransport" not in written_settings()
+    assert written_settings().get("etcd:sshTransport") == transport
+
+
+def test_a_key_outside_the_home_and_the_project_keeps_its_path(desk, own_key, tmp_path_factory):
+    key = own_key.rename(tmp_path_factory.mktemp("keys") / "key")
+    assert desk.init(flags=f"--files-only --ssh-key {key}") == 0
+    written = written_settings()
+    assert (written["etcd:sshTransport"], written["etcd:sshPrivateKeyFile"]) == (
+        "openssh",
+        str(key),
+    )
 
 
 @pytest.mark.usefixtures("own_key")

@@ -248,7 +248,6 @@ def test_pending_operations_and_a_concurrent_update_are_refused(monkeypatch, cap
         ((BUILTIN,), ("--to", "openssh"), "settings say builtin"),
         ((OPENSSH,), ("--ssh-user", "me"), "omit --ssh-user"),
         ((), ("--to", "openssh", "--cluster", "x"), "it has etcd"),
-        ((), ("--to", "openssh", "--ssh-key", "/etc/key"), "for everyone"),
     ],
 )
 def test_bad_flags_change_nothing(models, flags, words, capsys):
@@ -287,6 +286,14 @@ def test_the_key_file_of_a_program_serves_its_bastion_too(folder, flag, stored, 
     state = switched(before, flags=("--to", "openssh", "--ssh-key", flag))
     login = from_export(state).instances["etcd-1"].claimed_with
     assert (login.key_file, login.bastion.key_file) == (stored, stored)
+
+
+@pytest.mark.parametrize("key", ["/keys/a", "~/a", "keys/a"])
+def test_a_program_with_an_absolute_key_file_sees_no_change(key):
+    key = str(Path(key).expanduser().absolute())
+    state = switched(updated(BUILTIN), flags=("--to", "openssh", "--ssh-key", key))
+    wanted = in_program(with_openssh(BUILTIN, user="admin", key_file=key))
+    assert changed_steps(state, updated(wanted, before=state)) == set()
 
 
 def test_an_alias_and_a_personal_jump_go_back_to_the_configuration():
@@ -367,9 +374,9 @@ def test_the_state_of_a_release_goes_there_and_back(release):
     assert revealed(back["resources"]) == revealed(state["deployment"]["resources"])
 
 
-def test_relogin_is_not_needed_and_converts_nothing(capsys):
+def test_relogin_converts_nothing(capsys):
     assert run("relogin", "prod", "--ssh-user", "me", state=updated(OPENSSH)) == (0, [])
-    assert "not needed" in capsys.readouterr().out
+    assert "no login was changed" in capsys.readouterr().out
     with mock.patch.object(Stack, "configuration", return_value=Configuration((OPENSSH,), ())):
         assert run("relogin", "prod", state=updated(BUILTIN)) == (1, [])
     assert "switch-transport" in capsys.readouterr().err
