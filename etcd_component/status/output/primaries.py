@@ -26,7 +26,7 @@ def compared(
     """
     if after.error or after.is_stale:
         return unproven(cluster, after.error or "etcd has no quorum"), True
-    troubles, news, same = [], [], dict.fromkeys((_SAME, _SAME_PRIMARY), 0)
+    troubles, changes, news, same = [], [], [], dict.fromkeys((_SAME, _SAME_PRIMARY), 0)
     for old in (each for each in before.scopes if each.servers):
         new = after.scope(old.prefix) or Scope(old.prefix)
         if before.is_stale and not new.leading:
@@ -36,10 +36,14 @@ def compared(
         elif before.is_stale:
             unknown = "which one it had before is unknown"
             news.append(f"PostgreSQL cluster {old.name} has the primary {new.leader}; {unknown}.")
+        elif not old.leading:
+            news.append(f"PostgreSQL cluster {old.name} has a primary again, {new.leader}.")
         elif change := _change(old, new):
-            news.append(f"PostgreSQL cluster {old.name} {change}.")
+            changes.append(f"PostgreSQL cluster {old.name} {change}.")
         else:
             same[_SAME if _timeline(old) and _timeline(new) else _SAME_PRIMARY] += 1
+    # The keys do not tell a switchover by hand from a failover that the update has caused.
+    troubles += changes
     lines = [*troubles, *news][:_MOST]
     if more := len(troubles) + len(news) - len(lines):
         lines.append(f"{_clusters_have(more)} a change or a problem, too.")
@@ -116,8 +120,6 @@ def _trouble(old: Scope, new: Scope, *, has_stopped: bool) -> str:
 
 
 def _change(old: Scope, new: Scope) -> str:
-    if not old.leading:
-        return f"has a primary again, {new.leader}"
     if old.system_id and new.system_id not in {"", old.system_id}:
         return f"was initialized again, with the primary {new.leader}"
     was, now = _timeline(old), _timeline(new)
