@@ -41,7 +41,8 @@ COMMANDS: Final = {
     "preview": ("up.preview", "stack --diff", "say what an update would do; changes nothing"),
     "up": ("up.up", "stack --yes --skip-preview --diff",
         "run `pulumi up`, which creates or updates the clusters"),
-    "status": ("status.run", "stack --json --no-ssh --all-scopes --fail-on-postgres",
+    "status": ("status.run",
+        "stack --json --no-ssh --all-scopes --fail-on-postgres --fail-on-clients",
         "report the members' health, drift, Patroni's scopes, and the files of clients"),
     "outputs": ("outputs.run", "stack --show-secrets",
         "print endpoints, certificates, passwords and the program's exports as JSON"),
@@ -110,6 +111,8 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--cluster": ("NAME", "the cluster, if the stack has several", {}),
     "--compact": ("", "first drop all history; watchers that lag must read their keys again", {}),
     "--diff": ("", "also show the changed lines and resources", {}),
+    "--fail-on-clients": ("",
+        "also exit with 1 if a client needs attention, or a former login is still valid", {}),
     "--fail-on-postgres": ("", "also exit with 1 for a problem of PostgreSQL, such as no primary",
         {}),
     "--files-only": ("", "only write the files, and ask nothing", {}),
@@ -164,6 +167,8 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
 }
 # fmt: on
 
+_ABBREVIATED: Final = {"--fail-on-postgres": "--fail-on-"}
+"""A flag keeps its abbreviations up to this one, although a newer flag begins the same way."""
 _STATUSES: Final = {
     "status": (
         "healthy, no drift",
@@ -285,7 +290,10 @@ def parser_of(name: str) -> _Parser:
     for argument in arguments.split():
         value, text, more = ARGUMENTS[argument]
         more = more | ({"metavar": value} if value else {"action": "store_true"})
-        parser.add_argument(argument, help=text, **more)
+        action = parser.add_argument(argument, help=text, **more)
+        if shared := _ABBREVIATED.get(argument):
+            prefixes = (shared[:end] for end in range(len("--f"), len(shared) + 1))
+            parser.add_argument(*prefixes, help=argparse.SUPPRESS, **more | {"dest": action.dest})
     return parser
 
 

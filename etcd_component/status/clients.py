@@ -1,4 +1,4 @@
-"""The report on the files that clients have. It reaches no preview, and no exit status."""
+"""The report on the files that clients have. It reaches no preview, and not `Report.exit`."""
 
 from dataclasses import replace
 

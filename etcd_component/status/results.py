@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
 from etcd_component.plan.delivery.shown import own_programs
-from etcd_component.shared.diagnosis.finding_type import FindingType, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.members.sides import Side
@@ -478,7 +478,17 @@ class Report:
             return ExitStatus.FINDINGS
         return ExitStatus.HEALTHY
 
-    def exit_status(self, *, fail_on_postgres: bool) -> ExitStatus:
-        """Return `exit`, in which PostgreSQL's problems may count like those of etcd."""
+    @property
+    def has_client_problems(self) -> bool:
+        """Tell whether a client needs attention, or etcd rejects a Patroni."""
+        found = self.postgres.findings if self.postgres else ()
+        is_locked_out = any(Trait.LOCKOUT in each.type.traits and not each.note for each in found)
+        return is_locked_out or (self.clients is not None and self.clients.needs_attention)
+
+    def exit_status(
+        self, *, fail_on_postgres: bool = False, fail_on_clients: bool = False
+    ) -> ExitStatus:
+        """Return `exit`, in which problems of PostgreSQL or clients may count like etcd's."""
         fails = fail_on_postgres and self.postgres is not None and self.postgres.has_problems
+        fails |= fail_on_clients and self.has_client_problems
         return max(self.exit, ExitStatus.FINDINGS) if fails else self.exit

@@ -55,9 +55,11 @@ def test_the_status_compares_each_server_with_the_stack(pair, project, tmp_path)
         shell(lab, second, "systemctl stop ssh")
         update(password_generation=2)
         assert_findings(stack, "server-no-answer", "handover-unfinished")
+        assert stack.status("--fail-on-clients").status == 1
+        assert stack.status("--fail-on-clients", "--no-ssh").status == 1
         shell(lab, second, "systemctl start ssh")
         stack.up()
-        assert_findings(stack)
+        assert_findings(stack, flags=["--fail-on-clients"])
 
     for number in range(FIRST, FIRST + 3):
         lab.kill(number)

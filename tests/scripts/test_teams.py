@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from etcd_component.cli import arguments
 from tests.live.readme import missing_output, script, steps
 from tests.scripts.conftest import ROOT, put_program
 
@@ -159,7 +160,10 @@ def test_the_pipeline_previews_and_updates(person: Person) -> None:
         # The earlier steps fetch the project and its packages, which this one has.
         typed = jobs[name]["steps"][-1]["run"]
         assert shown in person.shell(typed)
-    person.shell("pulumi preview --stack prod --expect-no-changes")
+    status, unchanged = (step["run"] for step in jobs["daily"]["steps"][-2:])
+    assert arguments.parse(status.split()[1:])["fail_on_clients"]
+    person.shell(unchanged)
+    person.shell(f"pulumi config set --stack prod version 4 && ! {unchanged}")
 
 
 def test_an_update_of_a_locked_stack_reports_the_lock_owner(person: Person) -> None:

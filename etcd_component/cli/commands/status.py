@@ -23,14 +23,16 @@ def run(
     no_ssh: bool,
     all_scopes: bool = False,
     fail_on_postgres: bool = False,
+    fail_on_clients: bool = False,
 ) -> int:
     """Print a report for each cluster; return the worst exit status. Raises ReportedError."""
     with progress.shown(f"Checking the members of the stack {stack}"):
         reports = status(stack, over_ssh=not no_ssh)
     if any(map(steps_of, reports)) and not _is_selected(stack):
         reports = [replace(report, stack=stack) for report in reports]
+    counted = {"fail_on_postgres": fail_on_postgres, "fail_on_clients": fail_on_clients}
     if print_json:
-        document = as_json(stack, reports, fail_on_postgres=fail_on_postgres)
+        document = as_json(stack, reports, **counted)
         terminal.verbatim(json.dumps(document, indent=2))
     else:
         is_terminal = sys.stdout.isatty()
@@ -40,7 +42,7 @@ def run(
             reports, width=width, colour=colour, is_terminal=is_terminal, all_scopes=all_scopes
         )
         terminal.verbatim(text, end="")
-    return max(report.exit_status(fail_on_postgres=fail_on_postgres) for report in reports)
+    return max(report.exit_status(**counted) for report in reports)
 
 
 def _is_selected(stack: str) -> bool:

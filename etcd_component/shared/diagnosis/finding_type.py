@@ -50,6 +50,8 @@ class Trait(Flag):
     """A preview omits it, because another warning or the planned resources show the same."""
     NEEDS_CONNECTION = auto()
     """A preview omits it if no member is reachable from here."""
+    LOCKOUT = auto()
+    """etcd rejects a client, so this finding on PostgreSQL also counts as one on clients."""
 
 
 class Condition(Flag):

@@ -234,11 +234,12 @@ def edits(report: Report) -> Iterator[str]:
     return (fix_text.host_line(edit, report.cluster) for edit in fix.counters(report.findings))
 
 
-def as_json(
-    stack: str, reports: Sequence[Report], *, fail_on_postgres: bool = False
-) -> dict[str, Any]:
-    """The reports as JSON, with the keys that docs/reference/status.md lists."""
-    exits = [int(report.exit_status(fail_on_postgres=fail_on_postgres)) for report in reports]
+def as_json(stack: str, reports: Sequence[Report], **counted: bool) -> dict[str, Any]:
+    """The reports as JSON, with the keys that docs/reference/status.md lists.
+
+    `counted` are the arguments of `Report.exit_status`.
+    """
+    exits = [int(report.exit_status(**counted)) for report in reports]
     clusters = [
         (deprecated.status if each.cluster.former_outputs else dict)(_cluster_json(each, status))
         for each, status in zip(reports, exits, strict=True)

@@ -1,9 +1,13 @@
 """The status compares what the servers of clients read with the stack."""
 
+import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.cli import arguments
+from etcd_component.cli.commands import status as command
 from etcd_component.model import Client, Delivery, Permission
 from etcd_component.render import sample_ca
 from etcd_component.render.client_files import ClientBundle
@@ -89,12 +93,53 @@ def found(report):
         (server(has_loaded_login=False), ""),
     ],
 )
-def test_a_server_gets_findings_that_change_no_exit_status(seen, answer, keys):
+def test_a_server_gets_findings_that_count_only_with_their_flag(seen, answer, keys):
     result = report(seen, answer)
     assert found(result) == keys
     assert result.clients.needs_attention is keys.startswith("server")
     assert replace(result, clients=None) == analyze(seen)
     assert result.exit_status(fail_on_postgres=True) == 0
+    assert result.exit_status(fail_on_clients=True) == keys.startswith("server")
+
+
+@pytest.mark.parametrize("flag", [False, True])
+def test_the_json_has_the_exit_status_of_the_command(seen, monkeypatch, capsys, flag):
+    reports = [report(seen, server()), report(seen, server(login=REFUSED))]
+    monkeypatch.setattr(command, "status", lambda *_, **__: reports)
+    status = command.run("prod", print_json=True, no_ssh=False, fail_on_clients=flag)
+    document = json.loads(capsys.readouterr().out)
+    assert status == document["exit"] == flag
+    assert [each["exit"] for each in document["clusters"]] == [0, flag]
+
+
+def test_a_lost_quorum_keeps_its_exit_status(seen):
+    result = report(off(seen, 1, 2, 3), server(outdated=(FILE,)))
+    assert result.exit_status(fail_on_clients=True) == 2
+
+
+def test_the_abbreviations_of_the_older_flag_keep_their_meaning():
+    def parsed(*flag):
+        found = arguments.parse(["status", *flag])
+        return found["fail_on_postgres"], found["fail_on_clients"]
+
+    assert {parsed("--fail-on-postgres"[:end]) for end in range(3, 19)} == {(True, False)}
+    assert (parsed(), parsed("--fail-on-c")) == ((False, False), (False, True))
+    assert "--fail," not in arguments.parser_of("status").format_help()
+
+
+def test_a_rejected_patroni_counts_without_hosts(seen):
+    seen = replace(seen, cluster=replace(seen.cluster, hosted=()))
+    for rejections in ((), (Rejection(kind=LOGIN, client="pg", detail="", age=1),)):
+        seen = with_facts(seen, 1, rejections=rejections)
+        result = with_postgres(analyze(seen), seen, ScopesReading(), "prod")
+        assert result.exit_status(fail_on_clients=True) == bool(rejections)
+
+
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_a_copy_counts_if_etcd_refuses_its_certificate(well, is_refused):
+    files = Mock(end=0, is_stranded=False, endpoints=(), has_refused_certificate=is_refused)
+    seen = replace(well, cluster=replace(well.cluster, outdated_files={"pg": files}))
+    assert report(seen, None).exit_status(fail_on_clients=True) == is_refused
 
 
 def test_a_certificate_is_reported_from_30_days_before_its_end(seen):
@@ -119,6 +164,7 @@ def test_a_handover_explains_the_former_login_and_shows_without_ssh(seen):
     seen = replace(seen, cluster=replace(seen.cluster, handovers=handovers))
     for answer in (None, server("user", "password", outdated=(FILE,))):
         assert found(report(seen, answer)) == "handover-unfinished"
+        assert report(seen, answer).exit_status(fail_on_clients=True) == 1
     assert "server-files" in found(report(seen, server("password", "CA", outdated=(FILE,))))
 
 

@@ -1,6 +1,7 @@
 """Notes on the former files of clients without `hosts`, whose machines the status cannot see."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model.expiry import described_end, expires_soon
@@ -36,6 +37,8 @@ def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[F
     for name, files in cluster.outdated_files.items():
         is_expiring = files.end and expires_soon(files.end, now)
         type_ = STRANDED if files.is_stranded else EXPIRING if is_expiring else OUTDATED
+        if files.has_refused_certificate:
+            type_ = replace(type_, urgency=Urgency.OUTAGE)
         remedy = Remedy(
             "Unless you have done so, run {write} and {copy}. Then run {confirm}",
             write=Command(commands.write(name, cluster.clients.get(name, ""))),

@@ -7,7 +7,7 @@ from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
 from etcd_component.model.words import some_of
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.diagnosis.rejections import HANDSHAKE, LOGIN, PERMISSION, Rejection
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import leaders
@@ -19,18 +19,21 @@ LOGIN_REJECTED = FindingType(
     Section.POSTGRES,
     "etcd rejects the password of a user that may write the scope, or a user that it does not have."
     " That demotes the primary, also in failsafe mode.",
+    traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
 )
 HANDSHAKE_FAILED = FindingType(
     "patroni-handshake",
     Section.POSTGRES,
     "TLS handshakes fail, as when Patroni lacks a CA. The message has addresses and reason.",
+    traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
 )
 WRITE_DENIED = FindingType(
     "patroni-permission",
     Section.POSTGRES,
     "etcd denies writes to the scope's keys.",
+    traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
 )
 
