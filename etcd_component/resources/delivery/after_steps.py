@@ -29,6 +29,7 @@ from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.held_access import HeldAccess
+from etcd_component.shared.io import crashes
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import scopes, visit
 
@@ -180,11 +181,9 @@ class Deliveries:
 
     def _start(self, procedure: Procedure) -> Future[None]:
         def run_and_report() -> None:
-            try:
+            with self._warning_of_crash():
                 procedure.run()
-                self._report(procedure)
-            except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
-                self._warn_undelivered(f"the delivery has ended with {type(error).__name__}")
+            self._report(procedure)
 
         pool = ThreadPoolExecutor(1)
         running = pool.submit(copy_context().run, run_and_report)
@@ -192,12 +191,21 @@ class Deliveries:
         return running
 
     def _report(self, procedure: Procedure) -> None:
-        if lines := [*closing_lines.achievements(procedure)]:
-            display.summary("\n".join(lines))
-        for text in closing_lines.notes(procedure):
-            display.warn(text, summary_mark.MINOR)
-        for text in closing_lines.warnings(procedure):
-            display.warn(render(text, self._context.cluster.terms))
+        with self._warning_of_crash():
+            if lines := [*closing_lines.achievements(procedure)]:
+                display.summary("\n".join(lines))
+            for text in closing_lines.notes(procedure):
+                display.warn(text, summary_mark.MINOR)
+        with self._warning_of_crash():
+            for text in closing_lines.warnings(procedure):
+                display.warn(render(text, self._context.cluster.terms))
+
+    @contextmanager
+    def _warning_of_crash(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
+            self._warn_undelivered(f"the delivery has met an {crashes.described(error)}")
 
     def _warn_undelivered(self, reason: str) -> None:
         warning = Text(

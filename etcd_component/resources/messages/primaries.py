@@ -18,6 +18,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
+from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import renewals, scopes
@@ -107,5 +108,5 @@ def _compare(before: ScopesReading, cluster: DesiredCluster) -> tuple[str, bool]
                 partial(reader.read, [each.prefix for each in before.scopes]), before
             )
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
-        after, stopped = ScopesReading(error=type(error).__name__), set()
+        after, stopped = ScopesReading(error=crashes.described(error)), set()
     return compared(cluster.name, before, after, stopped)

@@ -94,7 +94,17 @@ def test_outputs_keep_the_old_password_while_a_server_is_down(world):
 def test_an_unexpected_error_fails_no_update(world):
     world.visit = lambda *_: {}["a secret"]
     assert password_in(update(model(password="new"))) == "old"
-    assert "has ended with KeyError." in str(world.warnings)
+    assert "KeyError in etcd_component.resources.delivery.courier, line " in str(world.warnings)
+    assert "a secret" not in str(world.warnings)
+
+
+@pytest.mark.parametrize("part", ["Procedure._release", "closing_lines.achievements"])
+def test_a_crash_keeps_the_other_warnings(world, monkeypatch, part):
+    world.machines[REPLICA].is_down = True
+    monkeypatch.setattr(f"{after_steps.__name__}.{part}", lambda _: 1 / 0)
+    update(model(password="new"))
+    assert "ZeroDivisionError in " in str(world.warnings)
+    assert f"{REPLICA} does not answer" in str(world.warnings)
 
 
 def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world):

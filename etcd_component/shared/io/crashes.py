@@ -1,0 +1,17 @@
+"""The description of an unexpected error, for code that must go on after it."""
+
+from __future__ import annotations
+
+import traceback
+
+_PACKAGE = __name__.partition(".")[0]
+
+
+def described(error: BaseException) -> str:
+    """Return its type and its last place in our code. Its text may quote a password."""
+    places = [
+        f" in {module}, line {line}"
+        for frame, line in traceback.walk_tb(error.__traceback__)
+        if (module := frame.f_globals.get("__name__", "")).startswith(f"{_PACKAGE}.")
+    ]
+    return f"unexpected {type(error).__name__}" + "".join(places[-1:])
