@@ -27,6 +27,18 @@ _T = TypeVar("_T")
 _Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
 
 
+class UnusableFiles(errors.ApiError):
+    """A certificate, its key or the CAs are unreadable or damaged."""
+
+
+def is_rejection(error: errors.ApiError) -> bool:
+    """Tell whether a login has failed by its own settings, and not by the network or a member."""
+    of_login = (errors.WrongPassword, errors.NoLogin, errors.PermissionDenied)
+    of_files = (UnusableFiles, errors.CertificateRefused, errors.CertificateUntrusted)
+    is_members_fault = isinstance(error, errors.CertificateExpired)
+    return isinstance(error, (*of_login, *of_files)) and not is_members_fault
+
+
 def log_in(account: UnixAccount, access: ConnectionSettings, kind: str, keys: str) -> None:
     """Log in, and try the rights that this kind of client needs on its keys. Raises ApiError."""
 
@@ -125,8 +137,13 @@ def _ask(
                 raise
             except errors.ApiError as error:
                 _failed.add(url)
-                failure = error
+                failure = max(error, failure, key=_significance)
     raise failure
+
+
+def _significance(error: errors.ApiError) -> tuple[bool, bool]:
+    """A member that is down must not hide that another one has turned the client away."""
+    return is_rejection(error), isinstance(error, errors.ConnectionLost)
 
 
 def _logged_in(
@@ -151,9 +168,9 @@ def _context(account: UnixAccount, access: ConnectionSettings) -> ssl.SSLContext
             accounts.read(path)
         return client_context(Path(ca), Path(cert), Path(key or cert))
     except ssl.SSLError:
-        raise errors.ApiError(f"{cert}, its key or {ca} is damaged") from None
+        raise UnusableFiles(f"{cert}, its key or {ca} is damaged") from None
     except OSError as error:
-        raise errors.ApiError(
+        raise UnusableFiles(
             f"{account.name} cannot read {error.filename}: {error.strerror}"
         ) from None
 

@@ -6,13 +6,19 @@ import json
 import os
 import signal
 import sys
-import traceback
 from collections.abc import Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
+from etcd_component.guest import stored_logins
 from etcd_component.guest.delivery import Visit
+from etcd_component.shared.io import crashes
 from etcd_component.shared.io.output import Refusal, print_json
-from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, DeliveryReport, DeliveryRequest
+from etcd_component.shared.protocol.delivery import (
+    NOT_ROOT_STATUS,
+    DeliveryReport,
+    DeliveryRequest,
+    StoredLogin,
+)
 
 _LONGEST_SECONDS = 600
 """A guest that hangs, as on a dead mount, must give up its lock."""
@@ -42,14 +48,15 @@ def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
 
 
 def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
+    logins: tuple[StoredLogin, ...] = ()
     try:
-        return Visit(request, siblings).run()
+        logins = tuple(stored_logins.tried(request))
+        return replace(Visit(request, siblings).run(), stored_logins=logins)
     except Refusal as refusal:
         problem = str(refusal)
     except OSError as error:
         problem = f"{error.filename or 'a file'} cannot be used ({error.strerror})"
         problem += ". Fix: correct that there, and update again"
     except Exception as error:  # noqa: BLE001 - its text may quote a password
-        frame = traceback.extract_tb(error.__traceback__)[-1]
-        problem = f"unexpected {type(error).__name__} in {frame.filename}, line {frame.lineno}"
-    return DeliveryReport(request.client, problem)
+        problem = crashes.described(error)
+    return DeliveryReport(request.client, problem, stored_logins=logins)

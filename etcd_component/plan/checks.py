@@ -13,7 +13,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import cert_logins, former_files, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
-from etcd_component.plan.delivery import early_edits
+from etcd_component.plan.delivery import early_edits, stored_logins
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
@@ -66,6 +66,10 @@ class CheckStage(Enum):
     """The plan has all that the machines add to it."""
     PREDICTION = auto()
     """The nodes would refuse. They may know more than the state, so an update skips this stage."""
+    STORED_LOGINS = auto()
+    """The logins of the Patronis in `hosts` were tried, if the update ends their tokens."""
+    MENDED = auto()
+    """An update has mended those logins. That changes servers, so all other refusals come first."""
     ADVICE = auto()
     """The summary was shown. Most warnings belong here."""
     UNDECLARED = auto()
@@ -81,7 +85,14 @@ class CheckStage(Enum):
 BEFORE_SUMMARY: Final = tuple(takewhile(lambda stage: stage is not CheckStage.ADVICE, CheckStage))
 """A review runs these stages before it describes the update."""
 OF_MACHINES: Final = frozenset(
-    {CheckStage.MACHINES, CheckStage.ABSENT, CheckStage.UNDO_DESTROY, CheckStage.CONNECTIONS}
+    {
+        CheckStage.MACHINES,
+        CheckStage.ABSENT,
+        CheckStage.UNDO_DESTROY,
+        CheckStage.CONNECTIONS,
+        CheckStage.STORED_LOGINS,
+        CheckStage.MENDED,
+    }
 )
 """The stages that judge only the answers of machines. A review without machines skips them."""
 PREFLIGHT: Final = tuple(
@@ -142,6 +153,8 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.unsupported_change),
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
+    CheckStage.STORED_LOGINS: [stored_logins.refusals],
+    CheckStage.MENDED: [stored_logins.refusals],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),
@@ -155,6 +168,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         demotions.unjudged,
         demotions.possible,
         early_edits.warnings,
+        stored_logins.warnings,
         known_members.announced,
         former_files.about_to_fail,
     ],

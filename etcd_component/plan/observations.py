@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.model import Instance, Login, Node
+from etcd_component.render.client_files import ClientBundle
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
@@ -100,8 +101,8 @@ class PatroniView:
     users: Mapping[str, Collection[str]] = field(default_factory=dict)
     """Each user has these roles."""
     roles: Mapping[str, Collection[RangePermission]] = field(default_factory=dict)
-    alarms: Collection[str] = ()
-    """Alarms of these kinds are raised. They are read only if there is a scope."""
+    alarms: Collection[str] | None = ()
+    """Alarms of these kinds are raised; None if etcd did not say. Read only with a scope."""
 
     @property
     def write_obstacle(self) -> str:
@@ -124,6 +125,25 @@ class PatroniView:
 
 
 @dataclass(frozen=True, slots=True)
+class LoginsView:
+    """What is known of Patroni's logins before an update that ends its tokens."""
+
+    reading: ScopesReading = field(default_factory=ScopesReading)
+    down: frozenset[str] = frozenset()
+    """The members that did not serve."""
+    bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
+    """The recorded files of each client with `hosts`."""
+    deliverable: frozenset[str] = frozenset()
+    """The clients of Patroni whose bundle has a certificate, and a password that etcd accepts."""
+    reports: Mapping[str, Mapping[str, DeliveryReport]] = field(default_factory=dict)
+    """By client and address."""
+    is_mended: bool = False
+    """Whether the reports are from after the update's attempt to mend the logins."""
+    skipped: str = ""
+    """Why no server was asked."""
+
+
+@dataclass(frozen=True, slots=True)
 class Observations:
     """Each field is empty until it is observed, and stays so in a preview that does not connect."""
 
@@ -134,6 +154,8 @@ class Observations:
     """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
     servers: Mapping[str, Mapping[str, Mapping[str, DeliveryReport]]] = field(default_factory=dict)
     """What the clients with `hosts` have on their servers, by cluster, client and address."""
+    logins: Mapping[str, LoginsView] = field(default_factory=dict)
+    """The key is a cluster whose update may make a Patroni in `hosts` log in again."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
     clocks: Mapping[str, int] = field(default_factory=dict)

@@ -17,6 +17,12 @@ class RunContext:
     """An update of all resources must follow this plan of `--plan`."""
     needs_all_steps: bool = True
     """The update runs all its steps, and ends at the first one that fails."""
+    is_update: bool = True
+    """False for a destroy or a refresh that runs the program."""
+    is_limited: bool = False
+    """`--target` or `--exclude` leaves out resources."""
+    targets: tuple[str, ...] = ()
+    """No resource changes but those with these URNs or patterns; empty if any may."""
     whole_stack: bool = True
     """The program has no cluster and no monitor outside this configuration."""
     declared: tuple[Cluster, ...] = field(default=(), repr=False)
@@ -31,3 +37,8 @@ class RunContext:
     """False under mocks that have neither the snapshot nor the state of a restore."""
     stack: str = ""
     """Commands in advice call the stack by this name."""
+
+    def may_update(self, cluster: str) -> bool:
+        """Tell whether a step of a cluster may run. Their names begin with the cluster's."""
+        is_targeted = any("*" in each or f"::{cluster}-" in each for each in self.targets)
+        return self.is_update and (is_targeted or not self.targets)

@@ -21,6 +21,10 @@ HAND_WORK = re.compile(
     re.IGNORECASE,
 )
 _FILES = "find -L /etc/patroni /pg/cert -type f -printf '%p %i %T@\\n' | sort"
+_OUTDATE = (
+    "sed -i --follow-symlinks 's/^  password: .*/  password: outdated/' /etc/patroni/*.yml"
+    " && systemctl reload patroni"
+)
 
 
 class Story(Operator):
@@ -86,8 +90,18 @@ class Story(Operator):
         self.update()
         assert self.read(show_certificate("serial")) != serial
 
+    def load_outdated_password(self, *members):
+        """Do what a playbook with an old variable does. Patroni goes on with its token."""
+        before = sum(self.pair.reloads())
+        for name in members:
+            self.pair.run_on(name, _OUTDATE)
+        self.pair.wait_until(lambda: sum(self.pair.reloads()) >= before + len(members), "reload")
+
     def rotate_ca(self):
-        self.update(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
+        # The first step restarts the members, and so must mend the logins first.
+        self.load_outdated_password(*self._servers)
+        self.update(reloads=True, etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
+        assert "first delivered the recorded files" in self.output
         assert self.read(show_trusted()).count("Subject:") == 2
         former = with_copied_files(self._connect(self.stack), self._directory / "first-ca")
         self.update(etcd_ca_signing=2)

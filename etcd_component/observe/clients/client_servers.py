@@ -84,12 +84,11 @@ class _Look:
 
     def _add(self, plan: ClusterPlan, client: Client, *, tries_login: bool) -> None:
         assert client.delivery
-        former = {each.client for each in plan.delivery.handovers.to(client.name)} - {client.name}
         wanted = request(
-            _recorded_bundle(plan, client),
+            recorded_bundle(plan, client),
             client.delivery,
             LOOK,
-            former_names=tuple(sorted(former)),
+            former_names=plan.delivery.former_names(client.name),
             tries_login=tries_login,
         )
         reports = self.seen.setdefault(plan.cluster.name, {})[client.name] = {}
@@ -103,7 +102,7 @@ class _Look:
             self.seen[asked.cluster][asked.client][server.address] = report
 
 
-def _recorded_bundle(plan: ClusterPlan, client: Client) -> ClientBundle:
+def recorded_bundle(plan: ClusterPlan, client: Client) -> ClientBundle:
     """Return what the last update had to deliver. A new client has no credentials yet."""
     previous, cluster = plan.previous, plan.cluster
     identity = previous.pki.certificate(resource_names.client(cluster.name, client.name)).identity

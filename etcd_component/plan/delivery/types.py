@@ -25,6 +25,10 @@ class DeliveryPlan:
         """What the steps must not take away."""
         return self.handovers.hold
 
+    def former_names(self, client: str) -> tuple[str, ...]:
+        """Return the clients whose place this one takes."""
+        return tuple(each.client for each in self.handovers.to(client) if each.client != client)
+
     def changes_password(self, client: Client) -> bool:
         """Tell whether etcd may keep another password for a client than the declared one."""
         return client.user.has_password and client.name in self.hold.users

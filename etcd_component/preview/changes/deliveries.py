@@ -6,9 +6,9 @@ from dataclasses import replace
 from etcd_component.advice import clients as table
 from etcd_component.model import Client, Delivery
 from etcd_component.model.words import join_words, some_of
-from etcd_component.plan.delivery import coverage
+from etcd_component.plan.delivery import coverage, stored_logins
 from etcd_component.plan.delivery.shown import Reports, own_programs
-from etcd_component.plan.types import ClusterPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
 
@@ -30,6 +30,16 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
             yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")
+
+
+def mending(stack: StackPlan) -> Iterator[str]:
+    """Name each Patroni that gets a login before the steps, with the reason."""
+    for plan in stack.clusters:
+        if faults := [each.fault for each in stored_logins.to_mend(stack, plan)]:
+            yield (
+                f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before any member changes,"
+                f" Patroni gets the recorded files there and is reloaded, {_PENDING}."
+            )
 
 
 def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:

@@ -1,1 +1,1 @@
-"""What an update does on the servers of clients after its steps. It registers no resource."""
+"""What an update does on the servers of clients around its steps. It registers no resource."""

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
-from etcd_component.observe.clients import patroni
+from etcd_component.observe.clients import patroni, stored_logins
 from etcd_component.observe.connections import outdated_logins, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.observe.existing_etcd import running_etcd
@@ -16,8 +16,10 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.build import replan
+from etcd_component.plan.delivery.stored_logins import to_mend
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import dependent_units
+from etcd_component.resources.delivery import before_steps
 from etcd_component.resources.engine.run import EngineRun
 
 _Warn = Callable[[str], None]
@@ -100,6 +102,23 @@ def other_etcd(stack: StackPlan) -> StackPlan:
         return stack
     names = {name for plan in stack.clusters for name in running_etcd.observed(plan)}
     return replace(stack, observed=replace(stack.observed, other_etcd=names))
+
+
+def patroni_logins(stack: StackPlan) -> StackPlan:
+    """Try the logins that the Patronis in `hosts` have stored, if the update ends their tokens."""
+    if stack.configuration.unknown or not _may_connect(stack):
+        return stack
+    return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
+
+
+def mended_logins(stack: StackPlan) -> StackPlan:
+    """In an update, mend the logins that are not safe, and try them again."""
+    views = {**stack.observed.logins}
+    for plan in () if stack.run.is_preview else stack.clusters:
+        if patronis := to_mend(stack, plan):
+            name = plan.cluster.name
+            views[name] = before_steps.mend(plan, views[name], patronis, stored_logins.reports)
+    return replace(stack, observed=replace(stack.observed, logins=views))
 
 
 def deletions(plan: StackPlan) -> StackPlan:

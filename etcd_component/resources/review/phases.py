@@ -121,6 +121,10 @@ class UpdateReview:
                 plan = observation.adoptions(plan, self._report.warn)
                 plan = observation.restores(plan, self._run, self._report.warn_minor)
                 return observation.other_etcd(plan)
+            case CheckStage.STORED_LOGINS:
+                return observation.patroni_logins(plan)
+            case CheckStage.MENDED:
+                return observation.mended_logins(plan)
         return plan
 
     def _start_drift(self) -> None:

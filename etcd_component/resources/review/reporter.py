@@ -23,7 +23,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.clients import connection_resets, notices
-from etcd_component.preview.changes.deliveries import catching_up
+from etcd_component.preview.changes.deliveries import catching_up, mending
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
@@ -79,6 +79,8 @@ class Reporter:
                 raise display.run_error(lines)
             case CheckStage.CONNECTIONS:
                 raise display.run_error(lines + "\nNo changes were made")
+            case CheckStage.MENDED:
+                raise display.run_error(lines + "\nNo member was changed")
             case CheckStage.DELETIONS | CheckStage.LOGINS:
                 self.warn(*plan.warnings)
                 sdk.show_errors_once()
@@ -101,6 +103,8 @@ class Reporter:
             return
         # A removal deletes data, so it is a warning.
         display.summary(self.words(self._changes(plan, leaving, drift)), is_warning=bool(leaving))
+        for text in mending(plan):
+            display.summary(self.words(text))
         for cluster in clusters:
             if waiting := plan.observed.to_adopt.get(cluster.name):
                 self.info(changed_settings(cluster, waiting), *former_stack(cluster, waiting))

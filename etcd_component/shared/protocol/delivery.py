@@ -54,6 +54,21 @@ class DeliveryRequest:
     """If false, a visit that changes nothing skips the login, and learns no role."""
     spared: tuple[str, ...] = ()
     """The `member_key` of each Patroni that RELOAD leaves alone."""
+    members: tuple[str, ...] = ()
+    """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
+
+
+@dataclass(frozen=True)
+class StoredLogin:
+    """How our members have answered the login in the configuration of a running Patroni."""
+
+    member: str
+    """Its `member_key`."""
+    is_loaded: bool
+    """Whether the process is proved to have that login."""
+    error: str = ""
+    is_rejected: bool = False
+    """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
 
 
 @dataclass(frozen=True)
@@ -148,3 +163,5 @@ class DeliveryReport:
     """The paths that this visit has changed."""
     notes: tuple[str, ...] = ()
     """What else the user should know, such as that the owner does not exist yet."""
+    stored_logins: tuple[StoredLogin, ...] = ()
+    """Those of the request's `members` that run here, before the visit, and despite an `error`."""

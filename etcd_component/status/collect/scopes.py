@@ -80,13 +80,19 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
             return False
         return True
 
-    def alarms(self) -> set[str]:
-        """Return the kinds of raised alarms after a reading; none if they cannot be read."""
+    def can_log_in(self) -> bool:
+        """Tell whether a voter accepts root's login, for which it needs the quorum."""
+        session = self._session or _log_in(self._cluster, self._logins)
+        self._session = None if isinstance(session, str) else session
+        return self._session is not None
+
+    def alarms(self) -> set[str] | None:
+        """Return the kinds of raised alarms after a reading; None if they cannot be read."""
         with contextlib.suppress(ApiError):
             if self._session:
                 answer = self._session("maintenance/alarm", {"action": "GET"})
                 return {each.kind for each in parse_alarms(answer)}
-        return set()
+        return None
 
     def _close(self) -> None:
         if self._session:

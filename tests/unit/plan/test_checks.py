@@ -43,6 +43,7 @@ OBSERVED_BEFORE = {
     CheckStage.UNDO_DESTROY: {"outdated_logins"},
     CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
+    CheckStage.STORED_LOGINS: {"logins"},
     CheckStage.DELETIONS: {"damaged_data", "sound_data"},
     CheckStage.LOGINS: {"refused_logins"},
 }
@@ -249,7 +250,9 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
         CheckStage.UNDO_DESTROY: "leaving_members",
         CheckStage.CONNECTIONS: "connections",
         CheckStage.OBSERVED: "other_etcd",
+        CheckStage.STORED_LOGINS: "patroni_logins",
     }
+    assert done[-3:] == ["mended_logins", CheckStage.MENDED, CheckStage.ADVICE]
 
 
 def test_an_update_predicts_nothing_and_asks_no_machine_that_it_lacks(monkeypatch):

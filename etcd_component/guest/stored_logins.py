@@ -1,0 +1,72 @@
+"""Whether a running Patroni could log in at our members again, once its token has ended.
+
+A reload changes only its user and password. It keeps the members and the paths that it was started
+with, so the endpoints in its file say nothing here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest import (
+    accounts,
+    configuration,
+    etcd_login,
+    identity,
+    installations,
+    memory,
+)
+from etcd_component.guest.access import ConnectionSettings
+from etcd_component.guest.accounts import UnixAccount
+from etcd_component.guest.configuration import ProgramConfiguration
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import DeliveryRequest, StoredLogin
+
+
+def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
+    """Yield the result for each of the request's `members` that runs here. Raises OSError."""
+    for installation in installations.find(request) if request.members else ():
+        try:
+            found = configuration.read(installation)
+        except Refusal:
+            continue  # The report on the program has the reason.
+        key = f"{found.keys}members/{found.name}"
+        if installation.process and key in request.members:
+            yield _try(request, key, found, memory.recall(found, installation.process))
+
+
+def _try(
+    request: DeliveryRequest, key: str, found: ProgramConfiguration, loaded: memory.Loaded
+) -> StoredLogin:
+    account, result = found.installation.account, StoredLogin(key, loaded.has_login)
+    paths = loaded.paths if loaded.paths.cert else found.access.paths
+    access = found.access._replace(urls=identity.urls(request), paths=paths)
+    try:
+        etcd_login.log_in(account, access, request.kind, found.keys)
+    except errors.ApiError as error:
+        if not (paths.ca and paths.cert):
+            # A Patroni that has started without them has another way, such as a proxy.
+            is_rejected = not loaded.has_login
+        elif isinstance(error, errors.PermissionDenied):
+            # A token of the same user has no more rights, and the update may restore them.
+            is_rejected = access.user != request.user
+        elif isinstance(error, errors.ConnectionLost):
+            is_rejected = _closes_only_for(request, account, access)
+        else:
+            is_rejected = etcd_login.is_rejection(error)
+        return replace(result, error=str(error), is_rejected=is_rejected)
+    return result
+
+
+def _closes_only_for(
+    request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
+) -> bool:
+    """Etcd answers a revoked certificate by closing the connection, but so does one that stops."""
+    with identity._requested(request) as ours:  # noqa: SLF001
+        failures = etcd_login.handshakes(accounts.own(), ours)
+    serving = access._replace(urls=tuple(url for url in failures if not failures[url]))
+    refusals = (errors.ConnectionLost, errors.HandshakeFailed)
+    again = etcd_login.handshakes(account, serving).values()
+    return any(isinstance(error, refusals) for error in again)

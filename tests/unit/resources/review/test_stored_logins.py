@@ -1,0 +1,290 @@
+"""Before an update ends Patroni's tokens, it tries its login, mends it, or refuses."""
+
+from contextlib import nullcontext
+from copy import deepcopy
+from dataclasses import replace
+from functools import cache
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.model import Restore, User
+from etcd_component.observe.clients import stored_logins as observer
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.delivery import stored_logins
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.pki.types import ExpiredCa
+from etcd_component.preview.changes.deliveries import mending
+from etcd_component.resources.delivery import before_steps
+from etcd_component.resources.messages import display
+from etcd_component.resources.review import observation
+from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
+from etcd_component.state.last_update import parse
+from etcd_component.state.records.handover import Handovers
+from etcd_component.state.records.pki import CertificateRecord
+from tests.unit.helpers.clients.simulated_servers import (
+    MAIN,
+    PASSWORD,
+    PREFIX,
+    PRIMARY,
+    REPLICA,
+    Killed,
+    World,
+)
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.exported import with_client_certificates
+from tests.unit.helpers.state.half_done import exported
+
+CLIENT = replace(MAIN, password="old")
+RIGHT, WRONG = ("main", "old"), ("main", "outdated")
+REFUSED = [Code("stored-login-unsafe")]
+LEFT, UNCHECKED = [Code("stored-login-left")], [Code("stored-login-unchecked")]
+RESTART, QUOTA = {"election_timeout": 2000}, {"quota_bytes": 2**34}
+
+
+def model(size=3, last=None, **settings):
+    made = cluster(size, **{"clients": (CLIENT,), **settings})
+    *others, changed = made.instances
+    return replace(made, instances=(*others, replace(changed, **last or {})))
+
+
+@cache
+def state(**settings):
+    return parse(with_client_certificates(deepcopy(exported(model(**settings)))))
+
+
+def edit(**changes):
+    return stack_plan_of(state(), model(**changes))
+
+
+def with_plan(stack, **fields):
+    return replace(stack, clusters=(replace(*stack.clusters, **fields),))
+
+
+class Servers(World):
+    """The primary has loaded an outdated password, and lives on its token."""
+
+    def __init__(self):
+        super().__init__()
+        self.primary = self.machines[PRIMARY]
+        self.primary.stored = self.primary.loaded = WRONG
+        self.keys, self.down = PatroniView(self.read()), set()
+        self.program, self.login = {}, {}
+
+    def _serve(self, address, request):
+        report, machine = super()._serve(address, request), self.machines[address]
+        key, is_wrong = f"{PREFIX}members/{address}", machine.stored not in self.users.items()
+        if not report.has_answered or key not in request.members:
+            return report
+        is_loaded = machine.stored == machine.loaded and not is_wrong
+        login = StoredLogin(key, is_loaded, "wrong password" * is_wrong, is_wrong)
+        if address == PRIMARY:
+            login = replace(login, **self.login)
+            report = replace(report, programs=(replace(*report.programs, **self.program),))
+        return replace(report, stored_logins=(login,))
+
+    def reader(self, asked, _):
+        return nullcontext(
+            SimpleNamespace(
+                can_log_in=lambda: asked.members[0].name not in self.down,
+                accepts=lambda *login: login in self.users.items(),
+            )
+        )
+
+
+@pytest.fixture
+def world(monkeypatch):
+    state(), state(auth_token="jwt")  # These are shared, so they must not see the patches.
+    made = Servers()
+    for module in (observer, before_steps.visit):
+        monkeypatch.setattr(module, "visit", made.visit)
+    # The mocks export no private keys.
+    monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
+    monkeypatch.setattr(observer.scopes, "view", lambda *_, **__: made.keys)
+    monkeypatch.setattr(observer, "ScopeReader", made.reader)
+    for name in ("progress", "summary"):
+        monkeypatch.setattr(display, name, print)
+    return made
+
+
+def review(stack):
+    """Return the refusals, or else the warnings."""
+    stack = checked(observation.patroni_logins(stack), CheckStage.STORED_LOGINS)
+    if not stack.refusals:
+        stack = checked(observation.mended_logins(stack), CheckStage.MENDED)
+    return [*stack.refusals] or [*stored_logins.warnings(stack)]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        RESTART,
+        QUOTA,
+        {"size": 2},
+        {"last": {"repair": 1}},
+        {"auth_token": "jwt"},
+        {"ca_trusted": (1, 2), "ca_signing": 1},
+        RESTART | {"accept_demotion": ("main",)},
+        RESTART | {"clients": (replace(CLIENT, password="new"),)},
+        RESTART | {"clients": (replace(CLIENT, name="next"),)},
+        RESTART | {"last": {"lost": True}},
+    ],
+)
+def test_only_the_wrong_login_is_mended_and_no_user_changes(world, changes):
+    assert review(edit(**changes)) == []
+    assert (world.logins, world.changes) == ({RIGHT}, ["write", f"reload {PRIMARY}"])
+
+
+def test_a_reverted_rollout_restarts_too(world):
+    members = (stack := edit()).clusters[0].members
+    again = {name: replace(each, repeats_rollout=True) for name, each in members.items()}
+    assert (review(with_plan(stack, members=again)), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize("kind", ["simple", "jwt"])
+def test_a_new_user_ends_only_signed_tokens(world, kind):
+    before = state(auth_token=kind) if kind == "jwt" else state()
+    review(stack_plan_of(before, model(auth_token=kind, users=(User("app", ()),))))
+    assert bool(world.visits) is (kind == "jwt")
+
+
+@pytest.mark.parametrize(
+    ("changes", "run"),
+    [
+        ({}, {}),
+        ({"size": 4}, {}),
+        (RESTART, {"is_update": False}),
+        (RESTART, {"is_limited": True, "targets": ("urn:pulumi:s::p::my:index:Zone::dns",)}),
+    ],
+)
+def test_a_run_that_ends_no_token_asks_nobody(world, changes, run):
+    assert (review(in_run(edit(**changes), **run)), world.visits) == ([], [])
+
+
+def test_a_preview_announces_it_and_changes_nothing(world):
+    stack = in_run(edit(**RESTART), is_preview=True)
+    assert (review(stack), world.changes) == ([], [])
+    (text,) = mending(observation.patroni_logins(stack))
+    assert f"Patroni on {PRIMARY} fails (wrong password). Before any member changes," in text
+
+
+def test_a_right_file_is_reloaded_after_an_interruption(world):
+    world.kill_after = 1
+    with pytest.raises(Killed):
+        review(edit(**RESTART))
+    world.kill_after = None
+    assert (world.primary.stored, world.primary.loaded) == (RIGHT, WRONG)
+    assert (review(edit(**RESTART)), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize("in_etcd", ["older", "old"])
+def test_an_open_change_of_password_gives_the_one_that_etcd_accepts(world, in_etcd):
+    previous = (stack := edit(**RESTART)).clusters[0].previous
+    handovers = Handovers((replace(PASSWORD, passwords=("older",)),))
+    previous = replace(previous, access=replace(previous.access, handovers=handovers))
+    world.users = {"main": in_etcd, "main+interim-1": "old"}
+    replica = world.machines[REPLICA]
+    replica.stored = replica.loaded = ("main+interim-1", "old")
+    assert review(with_plan(stack, previous=previous)) == []
+    assert world.logins == {("main", in_etcd), ("main+interim-1", "old")}
+
+
+@pytest.mark.parametrize("fault", ["ignores_reload", "is_full"])
+def test_a_mend_that_fails_refuses(world, fault):
+    setattr(world.primary, fault, True)
+    assert review(edit(**RESTART)) == REFUSED
+
+
+def test_a_server_that_falls_silent_in_the_mend_refuses(world, monkeypatch):
+    def failing(login, requests):
+        world.primary.is_down |= requests[0].mode != LOOK
+        return world.visit(login, requests)
+
+    monkeypatch.setattr(before_steps.visit, "visit", failing)
+    assert review(edit(**RESTART)) == REFUSED
+
+
+@pytest.mark.parametrize(
+    ("program", "run", "way"),
+    [
+        ({"is_foreign": True}, {}, "back into its `etcd3` section, and reload Patroni"),
+        ({"problem": "set its `config`"}, {}, "set its `config`"),
+        ({}, {"is_limited": True, "targets": ("**",)}, "without --target"),
+    ],
+)
+def test_only_an_accepted_demotion_waives_the_refusal(world, program, run, way):
+    world.program, world.is_paused = program, True
+    world.keys = PatroniView(world.read())
+    assert (found := review(in_run(edit(**RESTART), **run))) == REFUSED
+    assert way in str(*found)
+    assert 'set etcd_accept_demotion: ["main"]' in str(*found)
+    assert review(in_run(edit(**RESTART, accept_demotion=("main",)), **run)) == LEFT
+    assert world.changes == []
+
+
+def test_without_a_recorded_login_a_corrected_file_is_the_way_out(world):
+    world.users["main"] = "set by hand"
+    assert review(edit(**RESTART)) == REFUSED
+    for each in world.machines.values():
+        each.stored = ("main", "set by hand")
+    assert (review(edit(**RESTART)), world.changes) == (LEFT, [])
+
+
+def test_a_timeout_and_a_silent_server_only_warn(world):
+    world.login = {"error": "no answer in time", "is_rejected": False}
+    world.machines[REPLICA].is_down = True
+    assert (found := review(edit(**RESTART))) == UNCHECKED
+    assert f"{PRIMARY} has no result (no answer in time)" in str(*found)
+    assert f"{REPLICA}: timed out" in str(*found)
+
+
+def test_a_patroni_that_no_longer_renews_its_key_holds_nothing_up(world):
+    (scope,) = world.keys.reading.scopes
+    silent = replace(scope, servers=(replace(scope.servers[0], lease_age=25), scope.servers[1]))
+    world.keys = PatroniView(replace(world.keys.reading, scopes=(silent,)))
+    assert (review(edit(**RESTART)), world.changes) == ([], [])
+
+
+def test_neither_does_one_that_was_started_with_another_etcd(world):
+    world.program, world.login = {"is_foreign": True}, {"is_loaded": True}
+    assert (review(edit(**RESTART)), world.changes) == ([], [])
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"restore": Restore(1, "latest")},
+        {"last": {"lost": True}},
+        {"last": {"rejoin": 1}},
+        {"last": {"repair": 1}},
+        {"size": 2},
+    ],
+)
+def test_a_cure_waits_for_no_server_and_says_so(world, changes):
+    world.down = {"etcd-3"}
+    assert (review(edit(**changes)), world.visits) == (UNCHECKED, [])
+
+
+def test_neither_does_an_expired_ca(world):
+    stack = edit(**RESTART)
+    pki = replace(stack.clusters[0].pki, expired_ca=ExpiredCa(is_postdated=False, is_replaced=True))
+    assert (review(with_plan(stack, pki=pki)), world.visits) == (UNCHECKED, [])
+
+
+@pytest.mark.parametrize(
+    ("alarms", "reading"),
+    [({"NOSPACE"}, {}), (None, {}), ((), {"is_stale": True}), ((), {"error": "timed out"})],
+)
+def test_a_higher_quota_is_a_cure_unless_etcd_is_seen_to_take_writes(world, alarms, reading):
+    world.program = {"is_foreign": True}
+    assert review(edit(**QUOTA)) == REFUSED
+    world.keys, world.visits = PatroniView(replace(world.read(), **reading), alarms=alarms), []
+    assert (review(edit(**QUOTA)), world.visits) == (UNCHECKED, [])
+
+
+def test_a_restart_that_may_bring_back_a_member_is_not_refused(world):
+    world.program, world.down = {"is_foreign": True}, {"etcd-1"}
+    assert review(edit(**RESTART)) == LEFT
