@@ -40,5 +40,6 @@ class RunContext:
 
     def may_update(self, cluster: str) -> bool:
         """Tell whether a step of a cluster may run. Their names begin with the cluster's."""
-        is_targeted = any("*" in each or f"::{cluster}-" in each for each in self.targets)
+        names = (each.rpartition("::")[2] for each in self.targets)
+        is_targeted = any("*" in name or name.startswith(f"{cluster}-") for name in names)
         return self.is_update and (is_targeted or not self.targets)

@@ -45,16 +45,19 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         assert processes(pair.lab, 3) == before
         assert "first delivered the recorded files" in words(said(stack.up()))
         assert story.login == login
-        restarted = processes(pair.lab, 3)
-        assert not any(each in before for each in restarted)
+        assert not any(each in before for each in processes(pair.lab, 3))
 
+        # In a half-done rollout, the primary gets a file that leads to another etcd.
+        stack.edit(etcd_snapshot_count=30000)
+        first = ("--target", "**etcd-1-config", "--target", "**etcd-1-rollout")
+        assert said(up(stack, *first)).status == 0
+        restarted = processes(pair.lab, 3)
         pair.run_on(primary, f"cp {DEBIAN.file} /root/right.yml && {OTHER_ETCD}")
         pair.run_on(primary, rf"sed -Ei 's/[0-9.]+:2379/127.0.0.1:2379/g' {DEBIAN.file}")
         pair.run_on(primary, f"sed -i '/protocol:/s/https/http/' {DEBIAN.file}")
         story.load_outdated_password(primary)
         text = pair.run_on(primary, f"cat {DEBIAN.file}")
         assert "Success" in pair.run_on(primary, "patronictl -c /root/right.yml pause --wait")
-        stack.edit(etcd_snapshot_count=30000)
         assert_refused(said(up(stack)), REFUSED)
         assert pair.run_on(primary, f"cat {DEBIAN.file}") == text
         assert processes(pair.lab, 3) == restarted

@@ -157,7 +157,7 @@ def test_a_new_user_ends_only_signed_tokens(world, kind):
         ({}, {}),
         ({"size": 4}, {}),
         (RESTART, {"is_update": False}),
-        (RESTART, {"is_limited": True, "targets": ("urn:pulumi:s::p::my:index:Zone::dns",)}),
+        (RESTART, {"is_limited": True, "targets": ("**::dns",)}),
     ],
 )
 def test_a_run_that_ends_no_token_asks_nobody(world, changes, run):
@@ -212,7 +212,8 @@ def test_a_server_that_falls_silent_in_the_mend_refuses(world, monkeypatch):
     [
         ({"is_foreign": True}, {}, "back into its `etcd3` section, and reload Patroni"),
         ({"problem": "set its `config`"}, {}, "set its `config`"),
-        ({}, {"is_limited": True, "targets": ("**",)}, "without --target"),
+        ({}, {"is_limited": True, "targets": ("**-rollout",)}, "without --target"),
+        ({}, {"is_limited": True, "targets": ("**::etcd-1-rollout",)}, "without --target"),
     ],
 )
 def test_only_an_accepted_demotion_waives_the_refusal(world, program, run, way):
