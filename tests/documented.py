@@ -97,6 +97,14 @@ def migration_of_patroni(subnet: str, old: Sequence[int]) -> list[tuple[str, lis
     return [(each.partition("\n")[0], _steps_in(subnet, each)) for each in text.split("\n### ")[1:]]
 
 
+def migration_of_vip_manager(subnet: str) -> list[str]:
+    """The block that waits for the leader, and the one that checks the address."""
+    sections = (
+        f"move-in/move-patroni.md#{each}" for each in ("switch-patroni", "check-and-resume")
+    )
+    return [_blocks(each)[-1].replace("10.10.10.", f"{subnet}.") for each in sections]
+
+
 def after_a_refused_replacement() -> list[str]:
     """The words of the command that repairs the state, without the stack."""
     (step,) = steps(_text("contributing/guards.md#partial-updates"))

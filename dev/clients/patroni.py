@@ -212,8 +212,8 @@ class Pair:
         `config` is added to Patroni's dynamic configuration.
         """
         self.configure((DIRECTORY, DIRECTORY), **config)
-        self.run_on_both("systemctl -q enable --now vip-manager")
         self.start_patroni()
+        self.run_on_both("systemctl -q enable --now vip-manager")
 
     def start_patroni(self) -> None:
         """Enable and start the configured Patroni; wait for a leader and a replica."""

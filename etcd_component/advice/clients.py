@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from etcd_component.advice.database_servers import EACH_GROUP, TRY_LOGIN
+from etcd_component.advice.database_servers import AFTER_LEADER, EACH_GROUP, TRY_LOGIN
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
@@ -93,7 +93,7 @@ _PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
 _RESUME = (
     f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}"
 )
-_RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, "restart it with its new files")
+_RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, f"restart it with its new files, but {AFTER_LEADER}")
 _RESTART_API_SERVERS = _by_hand(
     KUBERNETES, "restart one API server after another with the new files"
 )
@@ -183,7 +183,11 @@ ALL_ENDPOINTS = Need(
             PATRONI,
             f"restart it on each database server, the primary first, {_RESUME}",
         ),
-        _by_hand(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
+        _by_hand(
+            VIP_MANAGER,
+            f"restart it with its new files, but {AFTER_LEADER}. Until then the address"
+            " may be down",
+        ),
         _RECONFIGURE_API_SERVERS,
     ),
     interrupts=True,
@@ -207,7 +211,7 @@ RESTORE = Need(
         ClientStep(
             VIP_MANAGER,
             "restart it on each database server if it is older than 5.0, or it may keep the"
-            " address on the former primary",
+            f" address on the former primary. Do that {AFTER_LEADER}",
         ),
         ClientStep(
             KUBERNETES,
@@ -314,7 +318,7 @@ ROOT_PASSWORD = Need(
     "root's password changes",
     before=(
         ClientStep(
-            PATRONI, "pause it if it logs in as root, or it demotes its primary", pauses=True
+            PATRONI, "if it logs in as root, first move it to a client, or it demotes its primary"
         ),
     ),
     afterwards=(

@@ -138,6 +138,12 @@ def test_the_migration_of_patroni():
     assert (addresses([primary]), addresses([replica])) == ({"20"}, {"21"})
 
 
+def test_the_migration_of_vip_manager():
+    wait, check = documented.migration_of_vip_manager(SUBNET)
+    assert "grep -w Leader" in wait
+    assert check.count(f"show to {SUBNET}.99") == 2
+
+
 def test_the_command_after_a_refused_replacement():
     assert documented.after_a_refused_replacement() == ["pulumi", "refresh", "--yes"]
 

@@ -108,7 +108,7 @@ class Operator:
             r"`etcd-cluster client (\S+) (\S+) \./\S+([^`]*)`": self._write_files,
             "copy them there": self._copy_files,
             "install its current files, as `[^`]+`": self.renew_files,
-            "vip-manager needs its current files too": self.renew_vip_manager,
+            "vip-manager needs its current files too[^;]+the Leader": self.renew_vip_manager,
             "update Patroni to": self.pair.install_newest_patroni,
             "When `patronictl list` shows every member and the Leader": self._await_members,
             r"`(patronictl [^`]+)` until it prints (\w+)": self._repeat,
@@ -130,7 +130,9 @@ class Operator:
 
     def renew_vip_manager(self):
         self.stack.client("vip-main", self._directory / "vip-main", "--at", VIP_CERTIFICATES)
+        self._await_members()
         self.pair.install_vip_manager_files(self._directory / "vip-main")
+        self.pair.wait_for_vip_on(self._servers[0])
 
     def _declare(self, name, kind, prefix):
         self.client = name

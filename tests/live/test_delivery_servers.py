@@ -88,10 +88,10 @@ def test_members_that_run_patroni_vip_manager_and_another_client(
     pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
     stack = project.stack(config)
     stack.up()
+    pair.start_patroni()
     own = yaml.safe_dump({"ip": pair.vip, "netmask": 24, "interface": "eth0"})
     for number in pair.numbers:
         shell(nodes, number, f"cat >>{file}; systemctl -q enable --now vip-manager", stdin=own)
-    pair.start_patroni()
     story = Story(stack, pair, connect, tmp_path)
 
     def running(unit):

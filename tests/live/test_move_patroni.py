@@ -171,6 +171,7 @@ def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, 
         start_patroni(pair, "etcd3", old)
         watch_the_old_etcd(pair)
         reader, before = Reader(lab, tmp_path, etcdctl, old), postgres_processes(pair)
+        await_leader, check_address = documented.migration_of_vip_manager(lab.naming.subnet)
         with only_the_primary_writes(pair):
             inspect, *create = reader.next("Create the new cluster")
             warned = reader.run(inspect.command)
@@ -179,6 +180,7 @@ def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, 
             reader.take([vip, *create, files, *reader.next("Pause Patroni")])
             reader.next("Copy the keys of other programs")
             reader.take(switch := reader.next("Switch Patroni"))
+            reader.run(await_leader)
             pair.install_vip_manager_files(reader.checkout / "vip")
             pair.wait_for_vip_on(leader)
 
@@ -186,9 +188,13 @@ def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, 
                 back = "cd /etc/patroni; cp -p config.yml.old config.yml; systemctl restart patroni"
                 shell(lab, number, back)
             pair.wait_until(lambda: not pair.nodes_with_vip(), "expiry in the new cluster")
+            reader.run(check_address, 1)
+            reader.run(await_leader)
             watch_the_old_etcd(pair)
+            reader.run(check_address)
 
             reader.take([*switch, *reader.next("Check, and resume")])
+            find_misplaced_addresses(reader, pair, check_address)
             script, disable, status = reader.next("Disable the old etcd")
             reader.take([script])
             assert "patroni.service would stop" in reader.run(disable.command, 1)
@@ -197,6 +203,16 @@ def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, 
             pair.assert_replicating(leader)
         assert postgres_processes(pair) == before
         pair.restart_patroni(f"node{REPLICA}")
+
+
+def find_misplaced_addresses(reader, pair, check):
+    """The check fails for a vip-manager that was not switched, and for two addresses."""
+    reader.run(check, 1)
+    pair.install_vip_manager_files(reader.checkout / "vip")
+    pair.wait_for_vip_on(f"node{PRIMARY}")
+    assert "OK" in reader.run(check)
+    shell(pair.lab, REPLICA, f"ip address add {pair.vip}/32 dev lo")
+    reader.run(check, 1)
 
 
 def watch_the_old_etcd(pair):

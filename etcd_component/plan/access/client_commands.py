@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
-from etcd_component.advice.database_servers import DIRECTORY, INSTALL
+from etcd_component.advice.database_servers import AFTER_LEADER, DIRECTORY, INSTALL
 from etcd_component.model.words import some_of
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -72,7 +72,7 @@ class ClientCommands:
         steps = (_REDELIVER if coverage.delivering(plan, s.prefix) else by_hand for s in scopes)
         words = f"for Patroni, {'; also '.join(dict.fromkeys(steps))}"
         if subject := vip_manager(plan, scopes, only_by_hand=True):
-            words += f". {subject} needs its current files too, and a restart"
+            words += f". {subject} needs its current files too, and a restart, {AFTER_LEADER}"
         return words
 
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice import clients as table
-from etcd_component.advice.database_servers import PREPARE
+from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
@@ -133,8 +133,10 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]
         if client.kind in rereading or (client.delivery and client.delivery.restart):
             continue
         words = f"restart it on one server of {client.name} after another, for its new files"
-        is_watched = client.kind == table.VIP_MANAGER or (client.delivery and client.delivery.unit)
-        if plan.delivery.handovers.to(client.name) and not is_watched:
+        is_watched = client.delivery and client.delivery.unit
+        if client.kind == table.VIP_MANAGER:
+            words += f", but {AFTER_LEADER}"
+        elif plan.delivery.handovers.to(client.name) and not is_watched:
             words += ". Without a `unit`, its former files stop working once the new ones are there"
         yield table.ClientStep(client.kind, words)
 

@@ -4,6 +4,7 @@ import json
 import shlex
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.database_servers import SHOW_ADDRESS
 from etcd_component.cli.commands.inspect.new_cluster_proposal import Proposal
 from etcd_component.shared.patroni.scope import V2, V3, slot_name
 from etcd_component.status.discovery.patroni_scopes import unread
@@ -15,9 +16,10 @@ Take these steps in this order; `etcd-cluster help move-patroni` has the command
   3. Run `patronictl pause --wait` in each scope and Citus group, or you get TWO PRIMARIES.
   4. If other programs need their keys, stop them, and restore a snapshot as that page says.
   5. Give Patroni its client's files, and restart it: the primary first, then each replica.
-     Then do the same for any other program that uses the old etcd.
+     Once `patronictl list` shows the Leader, do the same for vip-manager and other programs.
   6. Repeat this until it succeeds, with the number of each scope's servers, stopped ones too:
 {checks}
+     With vip-manager, `{address}` must print a line on the primary alone.
   7. Only then run `patronictl resume` wherever you have paused.
   8. Stop and disable the old etcd, once no unit depends on it: systemd would stop that too.
 """
@@ -35,7 +37,7 @@ def steps(proposals: Sequence[Proposal], installed: Sequence[str], *, has_login:
             " your new cluster, keep its inventory, and skip step 2."
         )
     checks = (_check(each, is_alone=len(proposals) == 1, has_login=has_login) for each in proposals)
-    return "\n".join([*lines, "", _STEPS.format(checks="\n".join(checks))])
+    return "\n".join([*lines, "", _STEPS.format(checks="\n".join(checks), address=SHOW_ADDRESS)])
 
 
 def gaps(proposal: Proposal) -> Iterator[str]:

@@ -130,5 +130,5 @@ def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
     )
     if rejection.kind == HANDSHAKE and "vip-manager" in view.etcd.cluster.client_kinds:
         copy += ". vip-manager connects from there too: if its files are outdated, replace them"
-        copy += " and restart it"
+        copy += f" and restart it, but {database_servers.AFTER_LEADER}"
     return Remedy("run {write}; {copy}", write=write, copy=Manual(Action.OTHER, copy))
