@@ -13,7 +13,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import cert_logins, former_files, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
-from etcd_component.plan.delivery import early_edits, stored_logins
+from etcd_component.plan.delivery import early_edits, lockouts, stored_logins
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
@@ -168,6 +168,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         demotions.unjudged,
         demotions.possible,
         early_edits.warnings,
+        lockouts.warnings,
         stored_logins.warnings,
         known_members.announced,
         former_files.about_to_fail,

@@ -51,7 +51,7 @@ def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_
         story.update(etcd_ca_trusted=[2])
 
 
-def test_a_member_that_hosts_lacks_keeps_its_login_until_a_pause(pair, project, connect, tmp_path):
+def test_a_member_that_hosts_lacks_keeps_its_login_in_a_pause(pair, project, connect, tmp_path):
     stack = start_with_hosts(project, pair)
     story = Story(stack, pair, connect, tmp_path)
     former = story.login
@@ -62,9 +62,11 @@ def test_a_member_that_hosts_lacks_keeps_its_login_until_a_pause(pair, project, 
 
         assert "Success" in pair.patronictl("pause", "--wait")
         story.up()
+        assert story.is_accepted(former)
+        assert "these are locked out" in story.up(etcd_accept_demotion=["main"])
         assert not story.is_accepted(former)
 
-        story.up(**story.changed(hosts=pair.addresses))
+        story.up(etcd_accept_demotion=[], **story.changed(hosts=pair.addresses))
         story.assert_replaced(former)
         pair.wait_for_contact()
         pair.wait_until(lambda: len(pair.members_in_etcd()) == 2, "both members in etcd")

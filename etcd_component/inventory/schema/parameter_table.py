@@ -358,8 +358,8 @@ _ACCESS: Final = (
         "etcd_accept_demotion",
         types.SCOPES,
         "Scopes of [Patroni](../clients/patroni.md) whose primary an update may demote. Such an"
-        " update is otherwise refused or stopped. Use it when Patroni cannot be paused, as after a"
-        " leak. Every run warns until you delete it.",
+        " update is otherwise refused or stopped. It also ends old credentials that a server in"
+        " `hosts` still needs, as after a leak. Every run warns until you delete it.",
         example=["/pg/main/"],
     ),
     Parameter(

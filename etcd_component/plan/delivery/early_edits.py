@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery import coverage, endings, shown
+from etcd_component.plan.delivery import coverage, endings, lockouts, shown
 from etcd_component.plan.delivery.endings import Ending
 from etcd_component.plan.delivery.shown import HandoverObstacle, Reason, Reports, Successor
 from etcd_component.plan.observations import PatroniView
@@ -34,14 +34,16 @@ _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNIN
 
 
 def needs_look(plan: ClusterPlan) -> bool:
-    """Tell whether the edit ends something that the servers may use, and that is not held."""
+    """Tell whether the edit ends something that the servers may use, whether or not they do."""
     has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
     ends_login = any(
         each.need in _END_LOGINS
         and table.PATRONI in (each.by_hand if each.need in _HELD else each.kinds)
         for each in plan.client_needs
     )
-    may_matter = has_patroni and ends_login and endings.may_wait(plan)
+    may_matter = ((has_patroni and ends_login) or lockouts.are_foreseen(plan)) and endings.may_wait(
+        plan
+    )
     return may_matter or bool(endings.planned(plan))
 
 
@@ -125,10 +127,10 @@ class Evidence:
         found = self._without_own_login() if self._reports else ()
         return tuple(dict.fromkeys(str(each) for each in found if prefix in each.prefixes))
 
-    def logins_in_use(self, prefix: str) -> dict[str, str]:
-        """Return the users that a scope's running Patronis are set to, each with one server."""
+    def logins_in_use(self, prefix: str) -> set[tuple[str, str]]:
+        """Return the user that each running Patroni of a scope is set to, with its server."""
         return {
-            lasting_user(program.settings.user): address
+            (lasting_user(program.settings.user), address)
             for reports in self._reports.values()
             for address, report in reports.items()
             for program in shown.own_programs([report])
@@ -163,10 +165,8 @@ class Evidence:
     def _unshown(
         self, client: Client, reports: Mapping[str, Reports], successor: Successor
     ) -> list[HandoverObstacle]:
-        # The recorded servers stand for those of Outputs, and Patroni's keys reveal any other.
-        known = client.delivery and replace(client.delivery, is_complete=True)
         return shown.unshown(
-            replace(client, delivery=known),
+            shown.with_recorded_servers(client),
             reports[client.name],
             self._delivered() if client.kind == table.PATRONI else self.view.reading,
             successor,

@@ -47,6 +47,11 @@ def planned(plan: ClusterPlan) -> list[Ending]:
     return [*_of_signer(plan), *_of_removed_cas(plan), *_of_revocations(plan)]
 
 
+def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
+    """Tell whether a change of TLS may cut off a paused scope, as it may without `hosts`."""
+    return not (coverage.delivering(plan, prefix) and planned(plan))
+
+
 def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
     """Leave out new clients, except for Patroni, whose keys may show it with other files."""
     known, handovers = plan.previous.pki.clients, plan.delivery.handovers

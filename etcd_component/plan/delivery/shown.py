@@ -13,11 +13,11 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
+from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.state.records.handover import Handover
 
 Reports = Mapping[str, DeliveryReport]
 """What one client has on its servers, by their addresses."""
@@ -139,6 +139,21 @@ def without_successor(
             fix = f"declare a client with `hosts` for {scope.prefix}"
             found.append(_obstacle("", Reason.UNLISTED, text, fix, scope.prefix))
     return [each for each in found if not is_waived(each, accepted)]
+
+
+def needed_by(plan: DeliveryPlan, *handovers: Handover) -> Successor:
+    """Return what must be shown before these handovers end."""
+    hold, needed = Handovers(handovers).hold, Successor(0)
+    if hold.users:
+        needed |= Successor.LOGIN
+    if plan.revoked.intersection(hold.serials):
+        needed |= Successor.CERTIFICATE
+    return needed
+
+
+def with_recorded_servers(client: Client) -> Client:
+    """Let the recorded servers stand for those of Outputs. Patroni's keys reveal any other."""
+    return replace(client, delivery=client.delivery and replace(client.delivery, is_complete=True))
 
 
 def is_waived(obstacle: HandoverObstacle, accepted: Collection[str]) -> bool:

@@ -8,9 +8,9 @@ from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import some_of
+from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
-from etcd_component.plan.delivery import coverage, early_edits
+from etcd_component.plan.delivery import coverage, early_edits, lockouts
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import connections, logins, settings
@@ -42,6 +42,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
         return True
     return (
         logins.may_change(plan)
+        or lockouts.are_foreseen(plan)
         or settings.may_matter(plan)
         or any(connections.risks(plan, ClientCommands()))
     )
@@ -65,10 +66,10 @@ def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
 
 
 def certain(stack: StackPlan) -> Iterator[Problem]:
-    """Refuse to cut off a live scope, unless it is paused or its demotion is accepted."""
+    """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
         for risk, scopes in _risks(stack, plan).items():
-            if not (exposed := _exposed(plan, scopes)):
+            if not (exposed := _exposed(plan, risk, scopes)):
                 continue
             if isinstance(risk, Certain):
                 if not risk.has_begun:
@@ -188,16 +189,19 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     return found
 
 
-def _exposed(plan: ClusterPlan, scopes: Sequence[Scope]) -> list[Scope]:
+def _exposed(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
     accepted = plan.cluster.settings.accept_demotion
-    return [e for e in scopes if not (e.stays_paused or is_accepted(e.prefix, accepted))]
+    ends_hosted_login = risk.locked_out if isinstance(risk, Certain) else risk.unshown
+    unprotected = (each for each in scopes if ends_hosted_login or not each.stays_paused)
+    return [each for each in unprotected if not is_accepted(each.prefix, accepted)]
 
 
 def _refusal(
     plan: ClusterPlan, steps: Instructions, risk: Certain, scopes: Sequence[Scope]
 ) -> Problem:
     lines = steps.ways_around(risk, scopes)
-    if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
+    late = [name for each in scopes if each.is_paused for name in each.unpaused]
+    if late and not risk.locked_out:
         lines.append(
             Coded(
                 "pause-not-on-all-members",
@@ -225,7 +229,8 @@ def _refused(
 ) -> Problem:
     accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
     last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
-    lines = [*ways, *without_edit(plan), last]
+    in_pause = ["A pause only defers the harm to the resume"] * any(s.stays_paused for s in scopes)
+    lines = [*ways, *without_edit(plan), *in_pause, last]
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
@@ -239,8 +244,10 @@ def _warnings(
             demotes=_demotes(scopes),
             condition=risk.condition,
         )
-        yield text, join(_NEXT_LINE, steps.check(risk, scopes))
+        unshown = ("This may be locked out: " + each for each in risk.unshown)
+        yield text, join(_NEXT_LINE, [*unshown, *steps.check(risk, scopes)])
         return
+    who = [f"Patroni is locked out on {join_words(risk.locked_out)}"] if risk.locked_out else []
     if paused := [each for each in scopes if each.stays_paused]:
         text = Coded(
             "demotion-after-pause",
@@ -248,9 +255,9 @@ def _warnings(
             demotes=_demotes(paused),
             cause=risk.cause,
         )
-        yield text, join(_NEXT_LINE, steps.in_pause(risk, paused))
+        yield text, join(_NEXT_LINE, [*who, *steps.in_pause(risk, paused)])
     if others := [each for each in scopes if not each.stays_paused]:
-        yield _certainly(risk, others), join(_NEXT_LINE, steps.without_pause(risk, others))
+        yield _certainly(risk, others), join(_NEXT_LINE, [*who, *steps.without_pause(risk, others)])
 
 
 def _certainly(risk: Certain, scopes: Sequence[Scope]) -> Coded:

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterable, Iterator, Sequence
 
-from etcd_component.advice.database_servers import PREPARE
+from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import parameter
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import vip_manager
@@ -29,7 +29,7 @@ class Instructions:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
         check = risk.check
         if risk.renews_files and (subject := vip_manager(self._plan, scopes, only_by_hand=True)):
-            check += f". {subject} needs its current files too, and a restart"
+            check += f". {subject} needs its current files too, and a restart, {AFTER_LEADER}"
         if risk.is_local:
             return [check]
         return [check, self._where(scopes if risk.needs_writes else ())]
@@ -42,6 +42,8 @@ class Instructions:
 
     def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Say how to make a refused edit without a demotion."""
+        if risk.locked_out:
+            return [risk.safe_way]
         if self._seen.write_obstacle:
             later = f"{self._no_pause}, so first end that without this edit"
             is_open = risk.safe_way and not risk.safe_way_pauses

@@ -22,6 +22,7 @@ from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.early_edits import Evidence
+from etcd_component.plan.delivery.shown import member_title
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import (
     COPY_FIRST,
@@ -188,8 +189,9 @@ class Logins:
         ending = {name: loss for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
         if plan.access.root.changes:
             ending[ROOT] = _Loss.PASSWORD
-        if not (name := next(filter(in_use.get, ending), "")):
+        if not (cut_off := sorted((user, server) for user, server in in_use if user in ending)):
             return None
+        name, server = cut_off[0]
         is_pending = (
             plan.previous.access.is_root_changing if name == ROOT else name in self._pending
         )
@@ -200,13 +202,14 @@ class Logins:
             Coded(
                 "login-in-use-ends",
                 "Patroni on {server} logs in as {user}, and {cause}",
-                server=in_use[name],
+                server=server,
                 user=name,
                 cause=_causes({name: ending[name]}),
             ),
             self._repair(scope),
             way,
             self._has_begun or is_pending,
+            locked_out=tuple(sorted({server for _, server in cut_off})),
         )
 
     def _unshown(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
@@ -340,7 +343,15 @@ class Logins:
         cause = Coded(
             "last-login-ends", "{causes}{prefixes}", causes=_causes(lost), prefixes=prefixes
         )
-        return Certain(cause, self._repair(scope), way, has_begun)
+        return Certain(
+            cause, self._repair(scope), way, has_begun, locked_out=self._hosted(scope, lost)
+        )
+
+    def _hosted(self, scope: Scope, lost: Collection[str] = ()) -> tuple[str, ...]:
+        """Return the members of a scope whose client has `hosts`, or had them before this edit."""
+        had_hosts = not self._plan.previous.deliveries.keys().isdisjoint(lost)
+        is_hosted = had_hosts or coverage.delivering(self._plan, scope.prefix)
+        return tuple(map(member_title, scope.servers)) if is_hosted else ()
 
     def _easy_way(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
         """Recommend `hosts` if the same edit would then pass."""
@@ -408,6 +419,7 @@ class Logins:
             _after_delivery("reload") if coverage.delivering(self._plan, scope.prefix) else repair,
             self._other_client(scope, "a client", "Then repeat the edit"),
             self._has_begun or self._plan.previous.access.is_root_changing,
+            locked_out=self._hosted(scope),
         )
 
     def _of_revocations(self, scope: Scope, writers: Collection[str]) -> Iterator[Possible]:

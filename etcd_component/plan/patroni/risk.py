@@ -36,6 +36,8 @@ class Certain:
     """The cause is older than this update, which therefore is not refused."""
     safe_way_pauses: bool = False
     """The safe way includes a pause, so a pause during the update is not offered besides."""
+    locked_out: tuple[str, ...] = ()
+    """The servers of a client with `hosts` that lose their login. No pause excuses that."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +57,8 @@ class Possible:
     """The steps that are left once the update has seen Patroni renew its key; empty if none are.
     It is None if the risk outlasts that, because it may show only at a later restart or fault."""
     unshown: tuple[str, ...] = ()
-    """Why servers in `hosts` could not rule the risk out. With any, the edit is refused."""
+    """Why servers in `hosts` could not rule the risk out. With any, the edit is refused, also in
+    a pause."""
 
 
 Risk = Certain | Possible

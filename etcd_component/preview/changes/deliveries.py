@@ -10,6 +10,7 @@ from etcd_component.plan.delivery import coverage, stored_logins
 from etcd_component.plan.delivery.shown import Reports, own_programs
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview.changes.phrases import sentence
+from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
 
 _PENDING = "which also applies any pending settings of PostgreSQL"
@@ -22,10 +23,11 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
             yield sentence(servers, f"get<s|> the files of {client.name}")
             yield from _activation(plan, client, servers)
         if plan.delivery.handovers.to(client.name):
-            yield "their former credentials stay valid until all of them use the new ones"
+            yield f"their former credentials {_lifetime(plan, client)}"
     for each in plan.delivery.handovers.unfinished:
         if not each.successors:
-            when = " once its scopes are paused or stopped" if each.kind == table.PATRONI else ""
+            when = " once its scopes are stopped or their demotion is accepted"
+            when *= each.kind == table.PATRONI
             yield f"the former credentials of {each.client} stop working{when}, without a delivery"
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
@@ -50,6 +52,20 @@ def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
         for clause in _behind(plan, client, seen.get(client.name, {}))
     ]
     return f"Cluster {plan.cluster.name}: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
+
+
+def _lifetime(plan: ClusterPlan, client: Client) -> str:
+    """Say how long a handover waits for the servers of a client."""
+    accepted = plan.cluster.settings.accept_demotion
+    if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
+        verb = "use" if client.delivery and client.delivery.unit else "have"
+        return f"stay valid until all of them {verb} the new ones"
+    if is_accepted(client.permission.key.removesuffix("leader"), accepted):
+        return "end even if a server still needs them, because a demotion is accepted"
+    # The prefix may be that of a namespace, or of several Citus groups.
+    if accepted and client.kind == table.PATRONI:
+        return f"end once all of them outside scope {join_words(accepted)} use the new ones"
+    return "stay valid until all of them use the new ones"
 
 
 def _addresses(delivery: Delivery | None) -> list[str]:
@@ -107,7 +123,10 @@ def _restart(client: Client, where: str) -> Iterator[str]:
     if not (client.delivery and client.delivery.restart):
         return
     if client.kind == table.VIP_MANAGER:
-        yield f"vip-manager is restarted {where}, which drops the address for a moment"
+        yield (
+            f"once Patroni has a leader, vip-manager is restarted {where}, which drops the address"
+            " for a moment"
+        )
     else:
         yield f"{client.delivery.unit or 'its program'} is restarted {where}"
 

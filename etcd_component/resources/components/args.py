@@ -468,8 +468,8 @@ class EtcdClusterArgs:
     password."""
     accept_demotion: Sequence[str] | None = None
     """Scopes of Patroni whose primary an update may demote. Such an update is otherwise refused or
-    stopped. Use it when Patroni cannot be paused, as after a leak. Every run warns until you delete
-    it."""
+    stopped. It also ends old credentials that a server in hosts still needs, as after a leak. Every
+    run warns until you delete it."""
     unmanaged_access: Literal["report", "remove"] | None = None
     """What happens to users and roles that are missing from the program. root and its role are
     always kept. Default: report."""

@@ -207,7 +207,7 @@ class Procedure:
                 self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
 
     def _obstacles_to(self, handover: Handover, reading: ScopesReading) -> list[HandoverObstacle]:
-        if not (needed := self._needed_by(handover)):
+        if not (needed := shown.needed_by(self.goal.plan, handover)):
             return []
         clients = [self._clients[name] for name in handover.successors]
         return [
@@ -222,14 +222,6 @@ class Procedure:
         accepted = self.goal.accept_demotion
         return shown.obstacles(client, reports, reading, accepted, needed, others=others)
 
-    def _needed_by(self, *handovers: Handover) -> Successor:
-        hold, needed = Handovers(handovers).hold, Successor(0)
-        if hold.users:
-            needed |= Successor.LOGIN
-        if self.goal.plan.revoked.intersection(hold.serials):
-            needed |= Successor.CERTIFICATE
-        return needed
-
     def _parcel(self, client: Client, interim: str = "") -> Parcel:
         bundle = self.goal.bundles[client.name]
         if interim:
@@ -238,7 +230,7 @@ class Procedure:
             bundle = replace(bundle, password=password)
         awaiting = self.goal.plan.handovers.to(client.name)
         former_names = tuple(each.client for each in awaiting if each.client != client.name)
-        return Parcel(client, bundle, former_names, self._needed_by(*awaiting))
+        return Parcel(client, bundle, former_names, shown.needed_by(self.goal.plan, *awaiting))
 
     def _declared(self, users: Iterable[str]) -> dict[str, str]:
         return {user: self.goal.passwords[user] for user in users}

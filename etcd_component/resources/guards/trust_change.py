@@ -55,8 +55,8 @@ class TrustGuard:
         plan = self._context.plan
         unchanged = self._pending[self._pending.index(name) :]
         changed = [each for each in self._voters if each not in unchanged]
-        self._watch = self._watch or TrustChangeWatch(
-            members, restarts=self._restarts, proven=self._proven
+        self._watch = self._watch or TrustChangeWatch.of(
+            plan, members, restarts=self._restarts, proven=self._proven
         )
         display.progress(f"Checking Patroni's connections before {name} changes")
         try:

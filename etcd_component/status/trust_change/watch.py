@@ -6,8 +6,12 @@ Patroni is therefore made to try the changed members while it can still return.
 """
 
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Self
 
+from etcd_component.plan.delivery import endings
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import (
     HANDSHAKE,
     NO_CERTIFICATE,
@@ -33,11 +37,20 @@ _LONGEST_WAIT = 120
 class TrustChangeWatch:
     """The watch over one change, from member to member."""
 
-    def __init__(self, members: Members, *, restarts: bool, proven: Collection[str] = ()) -> None:
+    def __init__(
+        self,
+        members: Members,
+        *,
+        restarts: bool,
+        proven: Collection[str] = (),
+        pause_suffices: Callable[[str], bool] = lambda _: True,
+    ) -> None:
         """Without `restarts`, a changed member keeps the connections that it had before.
 
-        The scopes with the `proven` prefixes have the right files, and are left alone.
+        The scopes with the `proven` prefixes have the right files, and are left alone. So is a
+        paused scope, if `pause_suffices` for its prefix.
         """
+        self._pause_suffices = pause_suffices
         self._members, self._restarts, self._proven = members, restarts, proven
         self._settings = members.cluster.settings
         self._began: float | None = None
@@ -47,6 +60,14 @@ class TrustChangeWatch:
         self._failed_before: set[tuple[str, str]] = set()
         self._changed: Sequence[str] = ()
         self._unchanged: Sequence[str] = ()
+
+    @classmethod
+    def of(
+        cls, plan: ClusterPlan, members: Members, *, restarts: bool, proven: Collection[str]
+    ) -> Self:
+        """Return the watch over the change of an update."""
+        suffices = partial(endings.pause_suffices, plan)
+        return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
 
     def check(self, changed: Sequence[str], unchanged: Sequence[str]) -> None:
         """Return if the first of the unchanged voters may change.
@@ -118,7 +139,8 @@ class TrustChangeWatch:
             raise UnprovenError("etcd has an alarm")
         unproven = (each for each in found.reading.scopes if each.prefix not in self._proven)
         for scope in (each for each in unproven if each.is_live):
-            if scope.stays_paused or is_accepted(scope.prefix, self._settings.accept_demotion):
+            is_covered = scope.stays_paused and self._pause_suffices(scope.prefix)
+            if is_covered or is_accepted(scope.prefix, self._settings.accept_demotion):
                 self._scopes.pop(scope.prefix, None)
             else:
                 self._scopes[scope.prefix] = scope

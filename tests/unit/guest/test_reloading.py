@@ -102,3 +102,24 @@ def test_another_users_process_of_that_name_is_no_patroni(server, etcd, name, ui
     stranger = process.account._replace(name=name, uid=uid)
     server.units, server.processes = [], [process._replace(unit="", account=stranger)]
     assert server.visit(etcd.bundle(), LOOK, owner="no-such-user").programs == ()
+
+
+def test_a_spared_patroni_gets_its_files_but_no_signal(server, etcd, monkeypatch):
+    signalled = []
+    monkeypatch.setattr(reloading, "reload", lambda found, _: signalled.append(found.name))
+    file = server.one_file(etcd.bundle())
+    server.start()
+    (program,) = server.visit(new := etcd.bundle(), LOOK, config=file).programs
+    assert server.visit(new, RELOAD, config=file, spared=[program.member_key]).written
+    assert not signalled
+    server.visit(new, RELOAD, config=file, spared=[f"/pg/other/members/{program.name}"])
+    assert signalled == [program.name]
+
+
+@pytest.mark.parametrize("has_variable", [False, True])
+def test_a_look_tells_whether_a_reload_could_bring_a_new_login(server, etcd, has_variable):
+    bundle = etcd.bundle()
+    variables = {"PATRONI_ETCD3_PASSWORD": bundle.password} if has_variable else {}
+    file = server.one_file(bundle, **variables)
+    assert server.visit(bundle, LOOK, config=file).programs[0].keeps_login == has_variable
+    assert server.visit(bundle, LOOK).programs[0].keeps_login

@@ -61,11 +61,11 @@ class Site:
     def log(self, name, host):
         self.logs[name].append(Rejection(HANDSHAKE, host, self.detail))
 
-    def roll_out(self, meanwhile=lambda: None):
+    def roll_out(self, meanwhile=lambda: None, **options):
         self.logs = {
             name: [replace(each, age=60) for each in log] for name, log in self.logs.items()
         }
-        watch = TrustChangeWatch(self, restarts=True)
+        watch = TrustChangeWatch(self, restarts=True, **options)
         for index in range(len(self.changed), 3):
             watch.check(NAMES[:index], NAMES[index:])
             self.changed.append(NAMES[index])
@@ -262,3 +262,10 @@ def test_a_scope_whose_servers_are_shown_is_not_disturbed():
         site = Site()
         TrustChangeWatch(site, restarts=False, proven=proven).check(NAMES[:2], NAMES[2:])
         assert site.disturbed == disturbed
+
+
+def test_a_paused_scope_is_watched_if_its_pause_does_not_suffice():
+    site, paused = Site("primary"), tuple(replace(each, is_paused=True) for each in SERVERS)
+    site.found = Renewals(ScopesReading((replace(MAIN, servers=paused),)))
+    with pytest.raises(RejectedError):
+        site.roll_out(pause_suffices=lambda _: False)

@@ -10,10 +10,12 @@ from functools import cache
 import pytest
 
 from dev.authority import Authority
+from etcd_component.advice.clients import TABLE
+from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.model import Permission, Restore, User
 from etcd_component.observe.clients import client_servers
 from etcd_component.plan.checks import CheckStage, checked
-from etcd_component.plan.delivery import early_edits
+from etcd_component.plan.delivery import early_edits, endings, lockouts
 from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries
 from etcd_component.preview.changes.clients import connection_resets, notices
@@ -262,6 +264,7 @@ def test_a_login_that_a_running_patroni_is_seen_to_use_does_not_end():
         assert verdict(stack) == CERTAIN
         assert Code("login-in-use-ends", server=SECOND, user=user) in problems(stack)
         assert "until it names no server" in said(stack)
+        assert refusal(review(after, served(paused=True), second=using(user), users=(former,)))
         for second in (using("another"), using(user, is_running=False)):
             other = review(after, second=second, users=(former,))
             assert Code("login-in-use-ends") not in problems(other)
@@ -280,11 +283,79 @@ def test_a_former_user_stays_until_each_server_is_shown_to_do_without_it(second)
     assert FIRST not in text
     assert not refusal(review(hosted(users=users), second=second, users=users))
     assert not said(review(hosted(), users=users))
-    for waived in (
-        review(hosted(), served(paused=True), second=second, users=users),
-        review(hosted(accept_demotion=("main",)), second=second, users=users),
-    ):
-        assert verdict(waived) == POSSIBLE
+    assert SECOND in refusal(review(hosted(), served(paused=True), second=second, users=users))
+    waived = review(hosted(accept_demotion=("main",)), second=second, users=users)
+    assert verdict(waived) == POSSIBLE
+    assert re.search(f"locked out: .*{SECOND}", said(waived))
+
+
+@pytest.mark.parametrize(
+    "clients",
+    [
+        (),
+        (replace(PG, password_generation=2),),
+        (replace(PG, name="pg2"),),
+        (replace(PG, cert_generation=2, revoked=(1,)),),
+        (replace(HOSTED, permission=COPIED.permission),),
+    ],
+)
+def test_only_an_acceptance_takes_the_login_of_hosts_away(clients):
+    after, paused = used(clients=clients), served(paused=True)
+    assert "patronictl pause" not in refusal(review(after))
+    assert "A pause only defers" in refusal(review(after, paused))
+    accepted = review(used(clients=clients, accept_demotion=("main",)), paused)
+    assert not refusal(accepted)
+    assert f"locked out on db1 ({FIRST}) and db2 ({SECOND})" in said(accepted)
+
+
+def test_other_waivers_of_a_pause_stay():
+    paused = served(paused=True)
+    assert not refusal(review(with_all(hosted(), client_port=2389), paused))
+    assert not refusal(review(edited(password_generation=2, delivery=None), paused, clients=(PG,)))
+    (plan,) = rotation(SIGNED, REMOVED, others=(COPIED,)).clusters
+    assert endings.pause_suffices(plan, "/pg/other/")
+    assert not endings.pause_suffices(plan, "/pg/main/")
+    (plan,) = review(hosted(options={"tls-min-version": "TLS1.3"})).clusters
+    assert endings.pause_suffices(plan, "/pg/main/")
+
+
+def locked_out(second, before=HOSTED, accepted="main", **edit):
+    after = used(clients=(replace(before, **edit),), accept_demotion=(accepted,))
+    stack = review(after, second=second, clients=(before,))
+    assert early_edits.needs_look(*stack.clusters)
+    assert "stay valid" not in "".join(deliveries.changes(*stack.clusters))
+    return "\n".join(map(str, lockouts.warnings(stack)))
+
+
+@pytest.mark.parametrize(
+    "edit", [{"password_generation": 2}, {"name": "pg2"}, {"cert_generation": 2, "revoked": (1,)}]
+)
+def test_the_preview_names_who_an_acceptance_locks_out(edit):
+    outdated = running(settings=replace(GOOD, differs=(PASSWORD, CERTIFICATE)))
+    for second in (DOWN, replace(outdated, error="it is read-only"), running("another")):
+        text = locked_out(second, **edit)
+        assert "ends the former credentials of pg, so these are locked out" in text
+        assert (FIRST in text, SECOND in text) == (False, True)
+    assert not locked_out(outdated, **edit)
+    assert not locked_out(DOWN, accepted="other", **edit)
+
+
+def test_a_login_that_no_delivery_changes_is_locked_out_by_a_new_password():
+    assert SECOND in locked_out(running(keeps_login=True), password_generation=2)
+    assert not locked_out(running(keeps_login=True), cert_generation=2, revoked=(1,))
+
+
+@pytest.mark.parametrize("restart", [True, False])
+def test_a_vip_manager_that_is_not_restarted_is_locked_out(restart):
+    key, servers = Permission("read", "key", "/pg/main/leader"), replace(SERVERS, restart=restart)
+    vip = replace(HOSTED, kind="vip-manager", permission=key, delivery=servers)
+    text = locked_out(running(), vip, password_generation=2)
+    assert (f"vip-manager on {SECOND}" in text) != restart
+
+
+def test_each_restart_of_vip_manager_waits_for_the_leader_and_checks_the_address():
+    steps = [s for need in TABLE for s in need.afterwards if s.who == "vip-manager"]
+    assert {AFTER_LEADER in each.what for each in steps} == {True}
 
 
 def test_a_pause_is_not_offered_for_scopes_that_the_keys_may_hide():
@@ -375,7 +446,7 @@ def test_another_program_is_restarted_or_the_reader_is_asked_to(restart):
     vip = replace(HOSTED, kind="vip-manager", delivery=replace(SERVERS, restart=restart))
     stack = review(used(clients=(replace(vip, cert_generation=2),)), clients=(vip,))
     assert ("drops the address" in "".join(deliveries.changes(*stack.clusters))) == restart
-    assert ("restart it" in advice(stack)) != restart
+    assert ("restart it" in advice(stack)) == (AFTER_LEADER in advice(stack)) != restart
 
 
 def test_an_interim_user_is_no_second_login():

@@ -1,0 +1,118 @@
+"""The servers that a handover locks out, because `etcd_accept_demotion` lets it end regardless."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from etcd_component.advice.clients import PATRONI, VIP_MANAGER
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text, join
+from etcd_component.model import Client
+from etcd_component.plan.delivery import shown
+from etcd_component.plan.delivery.shown import HandoverObstacle, Reports
+from etcd_component.plan.delivery.types import Handover
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.operations.operations import CURES
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import (
+    CERTIFICATE,
+    PASSWORD,
+    USER,
+    ClientProgram,
+    DeliveryReport,
+    FoundSettings,
+)
+
+_FIXED_LOGIN = "it reads its login from a variable, a flag or a file that updates do not change"
+
+
+def are_foreseen(plan: ClusterPlan) -> bool:
+    """Tell whether the review looks for such servers. No cure waits for that."""
+    kinds = {each.kind for each in plan.delivery.handovers.unfinished}
+    is_cure = any(each.operation in CURES for each in plan.operations)
+    return (
+        bool(plan.cluster.settings.accept_demotion and kinds & {PATRONI, VIP_MANAGER})
+        and not is_cure
+    )
+
+
+def warnings(stack: StackPlan) -> Iterator[Problem]:
+    """Name the servers that keep credentials which this update ends."""
+    for plan in filter(are_foreseen, stack.clusters):
+        view = stack.observed.patroni.get(plan.cluster.name)
+        reports = stack.observed.servers.get(plan.cluster.name, {})
+        if not view or (plan.delivery.clients and not reports):
+            continue
+        accepted = plan.cluster.settings.accept_demotion
+        for handover in plan.delivery.handovers.unfinished:
+            found = [*_obstacles(plan, handover, reports, view.reading)]
+            if found and all(shown.is_waived(each, accepted) for each in found):
+                yield _warning(plan, handover, found)
+
+
+def _warning(plan: ClusterPlan, handover: Handover, found: list[HandoverObstacle]) -> Problem:
+    text = Coded(
+        "handover-locks-out",
+        "{etcd_accept_demotion} ends the former credentials of {client}, so these are locked out"
+        " if they still use them",
+        client=handover.client,
+    )
+    harm = "vip-manager then follows no failover"
+    if handover.kind == PATRONI:
+        harm = "Patroni then demotes its primary, or risks two primaries when a pause ends"
+    way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)
+    lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
+    # The delivery's closing lines say who was in fact locked out.
+    return Problem(plan.place, text, lines, is_warning=True, separator=":\n  ", afterwards="")
+
+
+def _obstacles(
+    plan: ClusterPlan, handover: Handover, seen: Mapping[str, Reports], reading: ScopesReading
+) -> Iterator[HandoverObstacle]:
+    """Yield the obstacles that the delivery is not going to remove."""
+    if not (needed := shown.needed_by(plan.delivery, handover)):
+        return
+    after = {
+        client.name: {at: _delivered(plan, client, each) for at, each in seen[client.name].items()}
+        for client in plan.delivery.clients
+    }
+    others = [report for reports in after.values() for report in reports.values()]
+    successors = [each for each in plan.delivery.clients if each.name in handover.successors]
+    for client in map(shown.with_recorded_servers, successors):
+        yield from shown.unshown(client, after[client.name], reading, needed, others=others)
+    yield from shown.without_successor(handover, successors, reading, ())
+
+
+def _delivered(plan: ClusterPlan, client: Client, report: DeliveryReport) -> DeliveryReport:
+    """Predict a server's report after the delivery, from its comparison with the last update."""
+    new = _new_parts(plan, client)
+    current = FoundSettings(client.user.name, certificate="delivered", login_works=True)
+
+    def predicted(program: ClientProgram) -> ClientProgram:
+        differs = {*program.settings.differs, *new}
+        if program.keeps_login and differs & {USER, PASSWORD}:
+            program = replace(program, problem=program.problem or _FIXED_LOGIN)
+        if (
+            program.problem
+            or report.error
+            or (program.settings.login_error and not program.settings.differs)
+        ):
+            return replace(program, settings=replace(program.settings, differs=tuple(differs)))
+        if client.kind != PATRONI:
+            restarts = client.delivery and client.delivery.restart and program.unit
+            is_behind = bool(differs) or program.needs_restart
+            program = replace(program, needs_restart=is_behind and not restarts)
+        return replace(program, settings=current, has_loaded_login=True)
+
+    return replace(report, settings=current, programs=tuple(map(predicted, report.programs)))
+
+
+def _new_parts(plan: ClusterPlan, client: Client) -> set[str]:
+    """Return what the client gets from this update, and did not get from the last one."""
+    access, name = plan.previous.access, client.name
+    parts = {CERTIFICATE} if plan.pki.certificates.clients[name].reissue else set()
+    wanted = client.password or access.generated_passwords.get((name, client.password_generation))
+    if plan.delivery.changes_password(client) and access.possible_passwords(name) != (wanted,):
+        parts.add(PASSWORD)
+    return parts
