@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -41,28 +42,36 @@ class ConnectionSettings(NamedTuple):
 
 
 def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
-    """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL."""
+    """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL.
+
+    An empty key with which Patroni cannot start is skipped, so that an edit can delete it.
+    """
     user, password = etcd.get("username"), etcd.get("password")
-    hosts = etcd.get("hosts") or etcd.get("host") or []
-    if url := etcd.get("proxy") or etcd.get("url"):
-        parts = urlsplit(str(url))
-        hosts, user, password = [url], parts.username, parts.password
-    if any(key in etcd for key in DISCOVERY):
-        hosts = []
+    hosts, port = etcd.get("hosts") or [], etcd.get("port") or _PORT
     if not isinstance(hosts, list):
         hosts = str(hosts).split(",")
+    hosts = [host.strip() for host in hosts if isinstance(host, str) and host.strip()]
+    if url := etcd.get("proxy", etcd.get("url")):
+        parts = urlsplit(str(url))
+        hosts, port, user, password = [str(url)], _PORT, parts.username, parts.password
+    elif not hosts and (host := str(etcd.get("host") or "")):
+        hosts = [re.sub(r":\d+$", "", host) if etcd.get("port") else host]
+    if any(map(etcd.get, DISCOVERY)) and "proxy" not in etcd:
+        hosts = []
+    paths = (etcd.get("cacert") or etcd.get("ca_cert"), etcd.get("cert"), etcd.get("key"))
     return ConnectionSettings(
-        tuple(_url(str(host).strip(), etcd) for host in hosts),
-        TlsPaths(*(str(etcd.get(key) or "") for key in ("cacert", "cert", "key"))),
+        tuple(_url(host, etcd.get("protocol") or "http", port) for host in hosts),
+        TlsPaths(*(str(path or "") for path in paths)),
         str(user or ""),
         str(password or ""),
     )
 
 
-def _url(host: str, etcd: Mapping[str, Any]) -> str:
-    parts = urlsplit(host if "://" in host else f"{etcd.get('protocol', 'http')}://{host}")
+def _url(host: str, protocol: str, port: object) -> str:
+    host = re.sub(r"(?i)^([\da-f]*:[\da-f:]*):(\d+)$", r"[\1]:\2", host)  # IPv6 needs no brackets.
+    parts = urlsplit(host if "://" in host else f"{protocol}://{host}")
     address = parts.netloc.rpartition("@")[2]
-    return f"{parts.scheme}://{address}" + ("" if parts.port else f":{etcd.get('port', _PORT)}")
+    return f"{parts.scheme}://{address}" + ("" if parts.port else f":{port}")
 
 
 def of_variables(text: str) -> ConnectionSettings:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+import stat
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -17,9 +17,11 @@ from etcd_component.guest import (
     survey,
     texts,
     yaml_edit,
+    yaml_load,
 )
 from etcd_component.guest.access import ConnectionSettings
 from etcd_component.guest.configuration import ETCD3, ProgramConfiguration
+from etcd_component.guest.file_edit import COPY, FileEdit, changed_meanwhile
 from etcd_component.guest.installations import LINK, PATRONI
 from etcd_component.guest.placement import Placement
 from etcd_component.guest.safe_files import File
@@ -27,15 +29,7 @@ from etcd_component.guest.texts import PATRONI_FILE
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import DeliveryRequest
 
-_GROUP_READS, _NOT_OWNER = 0o040, 0o077
-
-
-class FileEdit(NamedTuple):
-    """A change of a program's own file."""
-
-    path: Path
-    before: File
-    after: File
+_GROUP_READS, _ALL_READ, _NOT_OWNER = 0o040, 0o044, 0o077
 
 
 class Changes(NamedTuple):
@@ -90,8 +84,10 @@ def decide(
     for name, file in present.items():
         if name == PATRONI_FILE and texts.is_patronis_own(file.text):
             del contents[name]
-        else:
-            contents[name] = texts.carried_over(request, name, file.text, new[name], place)
+        elif text := texts.carried_over(request, name, file.text, new[name], place):
+            contents[name] = text
+        elif text is None and not (place.directory / f"{name}{COPY}").exists():
+            contents[f"{name}{COPY}"] = file.text
     edit = link = result = None
     if found:
         own = place.directory / f"{request.kind}.yml"
@@ -103,18 +99,21 @@ def decide(
                 contents[own.name] = _linked_text(found, link or own, contents[own.name])
                 result = _predicted(found, own, contents[own.name], edit, link)
         _check_rest(found, result)
+        if result.conflict and not found.conflict:
+            raise Refusal(f"{found.installation.title} was left alone, because {result.conflict}")
         for other in (each for each in ours if each is not found):
             _check_rest(other, _predicted(other, own, contents.get(own.name), None))
             _check_user(other, place)
     files = {
-        name: _file(request, text, place, present.get(name)) for name, text in contents.items()
+        name: _file(request, name, text, place, present.get(name))
+        for name, text in contents.items()
     }
     stale = tuple(
         name
         for name, file in files.items()
         if not _is_in_place(name, file, present.get(name), place)
     )
-    files[file_set.MARKER] = _file(request, placement.marker(request), place, None)
+    files[file_set.MARKER] = _file(request, file_set.MARKER, placement.marker(request), place, None)
     return Changes(place, wanted, files, stale, edit, link, result)
 
 
@@ -128,18 +127,22 @@ def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
 
 
-def _file(request: DeliveryRequest, text: str, place: Placement, present: File | None) -> File:
+def _file(
+    request: DeliveryRequest, name: str, text: str, place: Placement, present: File | None
+) -> File:
     file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
+    if present and name in place.names[:2]:
+        return file._replace(gid=present.gid, mode=file.mode | present.mode & _ALL_READ)
     if present and request.kind != PATRONI and present.uid == file.uid:
         # A program that we do not know may read them by its group.
-        is_public = text.startswith("-----BEGIN CERTIFICATE")
-        mode = file.mode | present.mode & (0o044 if is_public else _GROUP_READS)
-        return file._replace(gid=present.gid, mode=mode)
+        return file._replace(gid=present.gid, mode=file.mode | present.mode & _GROUP_READS)
     return file
 
 
 def _is_in_place(name: str, file: File, present: File | None, place: Placement) -> bool:
     if present is None or (present.text, present.uid) != (file.text, file.uid):
+        return False
+    if not present.mode & stat.S_IRUSR:
         return False
     return name in place.names[:2] or not present.mode & ~file.mode & _NOT_OWNER
 
@@ -167,16 +170,6 @@ def _edit(
         return None
     owner = account if account.uid else before
     return FileEdit(path, before, File(text, owner.uid, owner.gid, label=before.label))
-
-
-def kept_copy(path: Path) -> Path:
-    """Return where the former text of an edited file is kept. Patroni reads no such name."""
-    return Path(f"{os.path.realpath(path)}.before-etcd")
-
-
-def changed_meanwhile(path: Path) -> Refusal:
-    """Return the refusal for a file that another program is writing."""
-    return Refusal(f"{path} has changed during the visit. Fix: update again")
 
 
 def _predicted(
@@ -218,7 +211,7 @@ def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
     """Return our file without a scope or namespace that would replace Patroni's own."""
     if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
-    ours = yaml_edit.load(text, link)
+    ours = yaml_load.load(text, link)
     kept = _kept(found, ours)
     if configuration.prefix({**found.values, **ours}) == configuration.prefix(kept):
         return text

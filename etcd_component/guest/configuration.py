@@ -3,33 +3,30 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from etcd_component.guest import access, accounts, safe_files, yaml_edit
+from etcd_component.guest import (
+    access,
+    accounts,
+    patroni_variables,
+    safe_files,
+    vip_settings,
+    yaml_load,
+)
 from etcd_component.guest.access import ConnectionSettings, TlsPaths
 from etcd_component.guest.installations import PATRONI, Installation
-from etcd_component.guest.yaml_edit import section
+from etcd_component.guest.yaml_load import section
 from etcd_component.shared.io.output import Refusal
 
 ETCD3 = "etcd3"
-_DCS = ("consul", "etcd", "exhibitor", "kubernetes", "raft", "zookeeper", ETCD3)
+DCS_SECTIONS = ("consul", "etcd", ETCD3, "exhibitor", "kubernetes", "raft", "zookeeper")
+"""Patroni takes the first that it has, even an empty one."""
 _WHOLE = "PATRONI_CONFIGURATION"
-_VARIABLE = re.compile(
-    rf"patroni_(?:(name|namespace|scope)|({'|'.join(_DCS)}|citus|log|postgresql)_(\w+))"
-)
-VIP_KEYS = {
-    "dcs-endpoints": "hosts",
-    "etcd-user": "username",
-    "etcd-password": "password",
-    "etcd-ca-file": "cacert",
-    "etcd-cert-file": "cert",
-    "etcd-key-file": "key",
-}
-"""Patroni's names for the keys of vip-manager."""
 
 
 class ProgramConfiguration(NamedTuple):
@@ -49,11 +46,28 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def dcs(self) -> str:
-        """The kind of its DCS; empty if it has none yet."""
+        """The kind of its DCS; empty if it has none yet, or no endpoint of etcd."""
         if self.is_patroni:
-            return next((name for name in _DCS if self.values.get(name)), "")
-        kind = str(self.values.get("dcs-type", "etcd"))
-        return kind if kind != "etcd" else ETCD3 * bool(self.access.urls)
+            kind = next((name for name in DCS_SECTIONS if name in self.values), ETCD3)
+        else:
+            kind = str(self.values.get(vip_settings.TYPE) or ETCD3)
+            kind = ETCD3 if kind == "etcd" else kind
+        searches = any(map(section(self.values, ETCD3).get, access.DISCOVERY))
+        return kind if kind != ETCD3 or self.access.urls or searches else ""
+
+    @property
+    def conflict(self) -> str:
+        """Which of its settings keep it from starting, with the fix; else empty."""
+        if not self.is_patroni:
+            return vip_settings.conflict(self.installation, self.texts)
+        etcd = section(self.values, ETCD3)
+        if etcd.get("proxy", True) or "hosts" not in etcd:
+            return ""
+        sources = (name for name, each in self.layers.items() if "proxy" in section(each, ETCD3))
+        return (
+            "Patroni does not start with an empty `proxy` beside `hosts`."
+            f" Fix: delete `proxy` from {', '.join(sources)}"
+        )
 
     @property
     def name(self) -> str:
@@ -69,12 +83,7 @@ class ProgramConfiguration(NamedTuple):
     def uses_proxies(self) -> bool:
         """Whether Patroni takes its endpoints for proxies."""
         etcd = section(self.values, ETCD3)
-        return bool(etcd.get("proxy")) or str(etcd.get("use_proxies")).lower() in {
-            "true",
-            "on",
-            "yes",
-            "1",
-        }
+        return "proxy" in etcd or bool(etcd.get("use_proxies"))
 
     @property
     def cache(self) -> Path:
@@ -101,7 +110,9 @@ def prefix(values: Mapping[str, Any]) -> str:
     """Return the prefix of the keys of a Patroni with these settings; empty without a scope."""
     if not values.get("scope"):
         return ""
-    group = section(values, "citus").get("group", "")
+    citus = section(values, "citus")
+    has_group = isinstance(citus.get("group"), int) and isinstance(citus.get("database"), str)
+    group = citus["group"] if has_group else ""
     return re.sub("/+", "/", f"/{values.get('namespace', 'service')}/{values['scope']}/{group}/")
 
 
@@ -112,9 +123,10 @@ def read(installation: Installation) -> ProgramConfiguration:
             texts = {path: accounts.read(path) for path in _files(installation.config)}
     except OSError as error:
         other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
+        fix = f"its owner or mode{other}" if isinstance(error, PermissionError) else "that"
         raise Refusal(
             f"{installation.account.name} cannot read {error.filename} ({error.strerror})."
-            f" Fix: correct its owner or mode{other}"
+            f" Fix: correct {fix}"
         ) from None
     return evaluated(installation, texts)
 
@@ -128,21 +140,23 @@ def _files(config: Path | None) -> list[Path]:
 
 def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramConfiguration:
     """Return the configuration of a program whose files have these texts. Raises Refusal."""
-    layers = {str(path): yaml_edit.load(texts[path], path) for path in sorted(texts)}
     environment = installation.environment
     if installation.kind != PATRONI:
-        layers.update(_vip_overrides(installation))
+        layers = vip_settings.layers(installation, texts)
     elif environment.get(_WHOLE) and not (installation.config and installation.config.exists()):
-        layers = {_WHOLE: yaml_edit.load(environment[_WHOLE], _WHOLE)}
+        layers = {_WHOLE: yaml_load.load(environment[_WHOLE], _WHOLE)}
     else:
-        layers.update(_patroni_overrides(environment))
-    values: dict[str, Any] = {}
-    for layer in layers.values():
-        values = _merged(values, layer)
+        layers = {str(path): yaml_load.load(texts[path], path) for path in sorted(texts)}
+        layers.update(patroni_variables.layers(environment))
+    values: dict[str, Any] = layers.get(_WHOLE) or functools.reduce(_merged, layers.values(), {})
     try:
         found = access.of_section(etcd_section(installation.kind, values))
     except ValueError:
-        raise Refusal(f"{installation.title} has an invalid endpoint. Fix: correct it") from None
+        sources = (name for name, each in layers.items() if etcd_section(installation.kind, each))
+        raise Refusal(
+            f"{installation.title} has an endpoint with an invalid address or port."
+            f" Fix: correct it in {' or '.join(sources)}"
+        ) from None
     paths = TlsPaths(*(path and str(installation.directory / path) for path in found.paths))
     return ProgramConfiguration(
         installation, dict(texts), layers, values, found._replace(paths=paths)
@@ -153,7 +167,7 @@ def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings for etcd under Patroni's names."""
     if kind == PATRONI:
         return section(values, ETCD3)
-    return {name: values[key] for key, name in VIP_KEYS.items() if key in values}
+    return {name: values[key] for key, name in vip_settings.IN_PATRONI.items() if key in values}
 
 
 def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
@@ -165,25 +179,3 @@ def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, A
         elif isinstance(value, dict) and isinstance(earlier.get(key), dict):
             merged[key] = _merged(earlier[key], value)
     return merged
-
-
-def _patroni_overrides(environment: Mapping[str, str]) -> Iterator[tuple[str, dict[str, Any]]]:
-    for name, text in environment.items():
-        if text and name.isupper() and (match := _VARIABLE.fullmatch(name.lower())):
-            top, part, key = match.groups()
-            value: Any = text
-            if key == "hosts":
-                is_list = text.lstrip().startswith("-") or "[" in text
-                value = yaml_edit.load(
-                    f"list:\n {text if is_list else f'[{text}]'}".replace("\n-", "\n -"), name
-                )["list"]
-            yield name, {top: value} if top else {part: {key: value}}
-
-
-def _vip_overrides(installation: Installation) -> Iterator[tuple[str, dict[str, Any]]]:
-    for key in (*VIP_KEYS, "dcs-type", "trigger-key"):
-        name = "VIP_" + key.upper().replace("-", "_")
-        if value := installation.environment.get(name):
-            yield name, {key: value}
-        if value := installation.flags.get(key):
-            yield f"--{key}", {key: value}

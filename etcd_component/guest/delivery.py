@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest import (
@@ -189,7 +190,13 @@ class Visit:
         if not self._targets[0].changes.place.owner.uid and not accounts.find(owner):
             yield f"root owns the files until the user {owner} exists. Update again once it does"
         if request.config and not programs:
-            yield f"no Patroni reads {request.config} outside a container, so it was not edited"
+            yield (
+                f"no Patroni reads {request.config} outside a container, so it was not edited. A"
+                " container must mount whole directories, or it keeps a file that is replaced"
+                if Path(request.config).exists()
+                else f"{request.config} does not exist. If Patroni's file has another name there,"
+                " make this one a link to it"
+            )
         for each in programs if self._written and request.kind == PATRONI else ():
             if each.is_running and each.settings.login_works and not each.role:
                 yield f"{each.name} has no member key. If it logs `waiting on etcd`, restart it"

@@ -12,7 +12,7 @@ from etcd_component.etcd_api import errors
 from etcd_component.guest import accounts, configuration, etcd_login
 from etcd_component.guest.access import ConnectionSettings, TlsPaths
 from etcd_component.guest.accounts import UnixAccount
-from etcd_component.guest.configuration import ETCD3, ProgramConfiguration
+from etcd_component.guest.configuration import DCS_SECTIONS, ETCD3, ProgramConfiguration
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.delivery import (
     CA_FILE,
@@ -21,7 +21,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryRequest,
 )
 
-_MIGRATE = "Fix: to change the DCS, follow `etcd-cluster help move-patroni`"
+_MIGRATE = "to change the DCS, follow `etcd-cluster help move-patroni`"
 
 
 def urls(request: DeliveryRequest) -> tuple[str, ...]:
@@ -44,21 +44,44 @@ def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
 def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
     """Return why the program's DCS is not shown to be our cluster; empty if it is or has none."""
     installation = found.installation
+    is_new = not installation.process and found.former_uid is None
     if found.dcs not in {"", ETCD3}:
-        return f"{installation.title} has the DCS `{found.dcs}`, and was left alone. {_MIGRATE}"
-    if not (found.dcs or installation.process) and found.former_uid is None:
+        fix = _fix_of_dcs(request, found, is_new=is_new)
+        return f"{installation.title} has the DCS `{found.dcs}`, and was left alone. Fix: {fix}"
+    if is_new and not found.dcs:
         return ""
     is_ours = leads_to_us(request, installation.account, found.access)
     if is_ours or (is_ours is None and _was_here(request, found)):
         return ""
-    listed = ", ".join(found.access.endpoints) or "no endpoint"
+    listed, fix = ", ".join(found.access.endpoints) or "no endpoint", _MIGRATE
+    if is_new or not found.is_patroni:
+        fix = _fix_of_dcs(request, found, is_new=is_new)
+    elif is_ours is None:
+        fix += f"; if it does use this one, add {request.endpoints[0]} to its endpoints"
     if is_ours is False:
-        return f"{installation.title} uses another etcd ({listed}), and was left alone. {_MIGRATE}"
+        return f"{installation.title} uses another etcd ({listed}), and was left alone. Fix: {fix}"
     return (
         f"{installation.title} lists {listed}, and nothing shows that it uses this cluster, so it"
-        f" was left alone. {_MIGRATE}; if it does use this one, add {request.endpoints[0]} to its"
-        " endpoints"
+        f" was left alone. Fix: {fix}"
     )
+
+
+def _fix_of_dcs(request: DeliveryRequest, found: ProgramConfiguration, *, is_new: bool) -> str:
+    if found.dcs == "patroni":
+        return "it needs no etcd, so delete this server from the client's `hosts`"
+    if not found.is_patroni:
+        kind = "" if found.dcs in {"", ETCD3} else ", and `etcd` its DCS"
+        return (
+            f"once its Patroni uses this cluster, make {urls(request)[0]} its only endpoint{kind}"
+        )
+    names = [name for name in DCS_SECTIONS if name in found.values]
+    if hides_ours := ETCD3 in names[1:]:
+        del names[names.index(ETCD3) :]
+    sources = (name for name, layer in found.layers.items() if layer.keys() & names)
+    delete = f"delete the section `{'` and `'.join(names)}` ({', '.join(sources)})"
+    if is_new:
+        return f"if it has never run, {delete}; an update then fills in `{ETCD3}`"
+    return _MIGRATE + f"; if it already uses `{ETCD3}`, {delete}" * hides_ours
 
 
 def leads_to_us(

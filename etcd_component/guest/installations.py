@@ -82,7 +82,16 @@ def find(request: DeliveryRequest) -> list[Installation]:
     for stopped in _stopped(request, [unit for unit in units if not _has_process(unit, running)]):
         if not any(_covers(each, stopped) for each in found):
             found.append(stopped)
-    return found + _without_unit(request, found)
+    return found + _without_unit(request, found) or _unconfigured(request, units)
+
+
+def _unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[Installation]:
+    """Return a vip-manager that has only a unit. Beside another one, that unit is a leftover."""
+    if request.kind != VIP_MANAGER or processes.running(VIP_MANAGER, in_container=True):
+        return []
+    idle = [unit for unit in units if unit.argv and Path(unit.argv[0]).name == VIP_MANAGER]
+    idle.sort(key=lambda unit: (unit.name != request.unit, "@" in unit.name))
+    return [_installation(request, unit, None) for unit in idle[:1]]
 
 
 def _debian_units(request: DeliveryRequest) -> list[str]:
@@ -116,13 +125,14 @@ def _is_of_kind(request: DeliveryRequest, unit: Unit) -> bool:
 
 
 def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Installation]:
-    variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_TRIGGER_KEY")
+    variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_(TRIGGER_)?KEY")
     for unit in units:
         found = _installation(request, unit, None)
         awaits_ours = found.config == ETC / VIP_MANAGER / f"{VIP_MANAGER}.yml"
         has_files = awaits_ours or (found.config is not None and found.config.exists())
+        has_key = found.flags.get("trigger-key") or any(map(variable.fullmatch, unit.environment))
         # A unit that runs without a process of this program runs something else, or a container.
-        if not unit.pid and (has_files or any(map(variable.fullmatch, unit.environment))):
+        if not unit.pid and (has_files or has_key):
             yield found
 
 

@@ -19,7 +19,7 @@ from etcd_component.guest import (
     identity,
     installations,
     safe_files,
-    yaml_edit,
+    yaml_load,
 )
 from etcd_component.guest.access import TlsPaths
 from etcd_component.guest.accounts import UnixAccount
@@ -258,7 +258,7 @@ def _is_patronis(request: DeliveryRequest, place: Placement) -> bool:
 def has_scope(request: DeliveryRequest, text: str) -> bool:
     """Return whether the text of a `patroni.yml` names no keys but the client's."""
     with contextlib.suppress(Refusal):
-        values = yaml_edit.load(text, "")
+        values = yaml_load.load(text, "")
         keys = configuration.prefix({"scope": "/", **values}) if "namespace" in values else ""
         return keys.startswith(request.keys) or request.keys.startswith(keys)
     return True

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+import shlex
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,14 +14,17 @@ from etcd_component.guest import (
     accounts,
     configuration,
     etcd_login,
+    file_edit,
     file_set,
     memory,
+    mounts,
     safe_files,
     texts,
+    vip_packages,
 )
 from etcd_component.guest.access import ConnectionSettings
 from etcd_component.guest.accounts import UnixAccount
-from etcd_component.guest.changes import Changes, file_to_edit, kept_copy
+from etcd_component.guest.changes import Changes, file_to_edit
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import Installation
 from etcd_component.guest.placement import VARIABLES
@@ -49,6 +53,8 @@ def of_program(
         problem=obstacle(request, changes, result),
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
+        # A vip-manager that has only its package's unit needs no former login.
+        is_foreign=not (found.is_patroni or process or result.texts or found.dcs),
     )
     in_effect = found.access
     if process and found.is_patroni:
@@ -64,12 +70,24 @@ def of_program(
         program = _with_age(request, changes, installation, program)
     wanted = replace(request, endpoints=changes.wanted.endpoints)
     settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
+    unseen = _unseen(found, in_effect)
+    if unseen:
+        program = replace(program, problem=mounts.advice(installation.title, unseen))
+    differs = [*settings.differs, *unseen.values()]
     if {_next_start(found).access.login, _older_login(found)} != {found.access.login}:
-        settings = replace(
-            settings, differs=tuple(dict.fromkeys([*settings.differs, delivery.PASSWORD]))
-        )
+        differs.append(delivery.PASSWORD)
+    settings = replace(settings, differs=tuple(dict.fromkeys(differs)))
     has_role = found.is_patroni and process and settings.login_works
     return replace(program, settings=settings, role=_role(found, in_effect) if has_role else "")
+
+
+def _unseen(found: ProgramConfiguration, in_effect: ConnectionSettings) -> dict[str, str]:
+    """Return the files that Patroni's mounts hide from it, each with what it therefore lacks."""
+    parts = dict.fromkeys(map(str, found.texts), delivery.PASSWORD)
+    parts.update(zip(in_effect.paths, (delivery.TRUST, delivery.CERTIFICATE, delivery.CERTIFICATE)))
+    # The restart that vip-manager needs anyway mounts the new files.
+    process = found.installation.process if found.is_patroni else None
+    return {path: parts[path] for path in mounts.differing(process, parts)}
 
 
 def of_service(
@@ -108,7 +126,7 @@ def _with_age(
         return program
     paths = [*map(Path, changes.place.paths), changes.place.directory / file_set.CURRENT]
     if installation.config:
-        paths.append(kept_copy(installation.config))
+        paths += file_edit.timestamps(installation.config)
     times = (path.lstat().st_mtime for path in paths if path.exists())
     is_older = installation.process.started < max(times, default=0)
     is_due = is_older and request.restart and bool(installation.unit)
@@ -210,7 +228,7 @@ def _overrides(
             if is_connected or Path(name) not in each.texts
         }
         in_effect = configuration.etcd_section(request.kind, each.values)
-        keys = [key for key in texts.RIVALS if key in in_effect] or [
+        keys = [key for key in texts.RIVALS if in_effect.get(key) is not None] or [
             key for key in same if not same[key]
         ]
         names += [last[key] for key in keys if key in last]
@@ -220,6 +238,10 @@ def _overrides(
 def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> str:
     """Return why a program will not read the requested settings, with the fix; else empty."""
     installation = result.installation
+    if not (result.is_patroni or result.texts or result.access == changes.wanted):
+        return vip_packages.drop_in(result, changes.place.directory / texts.VIP_FILE)
+    if result.conflict and (result.is_patroni or not installation.process):
+        return result.conflict
     if overrides := _overrides(request, changes, result):
         fix = "delete them there"
         if any(Path(name) not in result.texts for name in overrides):
@@ -235,7 +257,17 @@ def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfigur
         return ""
     if not result.texts:
         return f"{installation.title} reads no configuration file. Fix: start it with one"
+    file = str(max(result.texts))
+    fix = (
+        "set the client's `config` to that path, or, if that differs by server, to a link that has"
+        " one name on all"
+    )
+    if request.config and not Path(request.config).exists():
+        link = shlex.join(["ln", "-s", file, request.config])
+        fix = (
+            f"if the name differs by server, run `{link}` there; else correct the client's `config`"
+        )
     return (
-        f"{installation.title} reads {max(result.texts)}, which the client does not name, so only"
-        " the files are delivered. Fix: set the client's `config` to that path"
+        f"{installation.title} reads {file}, which the client does not name, so only the files are"
+        f" delivered. Fix: {fix}"
     )

@@ -122,6 +122,23 @@ def replace(path: Path, content: File | Path) -> None:
     flush(path.parent)
 
 
+def overwrite(path: Path, file: File) -> None:
+    """Write into an `opened` text file, which keeps its inode. Raises OSError.
+
+    A full disk or a kill leaves the former text or the new one, at worst with empty lines after it.
+    """
+    content = file.text.encode(errors="surrogateescape")
+    with path.open("ab") as stream:
+        stream.write(b"\n" * (len(content) - stream.tell()))
+        size = stream.tell()
+    os.chown(path, file.uid, file.gid)
+    path.chmod(file.mode)
+    with path.open("r+b") as whole:
+        whole.write(content.ljust(size, b"\n"))
+        whole.truncate(len(content))
+        os.fsync(whole.fileno())
+
+
 def flush(directory: Path) -> None:
     """Write the entries of a directory to disk. Raises OSError."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)

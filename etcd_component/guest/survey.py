@@ -5,7 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
-from etcd_component.guest import accounts, configuration, identity, installations, safe_files
+from etcd_component.guest import (
+    accounts,
+    configuration,
+    identity,
+    installations,
+    mounts,
+    safe_files,
+    vip_packages,
+)
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import PATRONI, VIP_MANAGER, Installation
 from etcd_component.shared.io.output import Refusal
@@ -45,10 +53,14 @@ def take(request: DeliveryRequest) -> ProgramSurvey:
             survey.others.append(LeftAlone(installation, None, str(refusal)))
             continue
         if left := _left_alone(request, found):
-            survey.others.append(left)
+            survey.others.append(left._replace(problem=_with_conflict(found, left.problem)))
         else:
             survey.ours.append(found)
     return survey
+
+
+def _with_conflict(found: ProgramConfiguration, problem: str) -> str:
+    return f"{problem}. Also, {found.conflict}" if found.conflict else problem
 
 
 def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
@@ -59,6 +71,13 @@ def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | 
 
 def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAlone | None:
     installation = found.installation
+    if not found.texts and (
+        unseen := mounts.differing(installation.process, [installation.config or ""])
+    ):
+        problem = mounts.advice(installation.title, unseen)
+        return LeftAlone(installation, found, problem, is_foreign=True)
+    if problem := vip_packages.sample_lines(found, request.keys):
+        return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
     if not identity.has_scope(request, found):
         problem = (
             f"{installation.title} uses {found.keys or 'another namespace'}, but the client has"

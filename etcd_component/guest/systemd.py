@@ -14,7 +14,13 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import RELOAD_SECONDS
 
-_PROPERTIES = "Id,LoadState,MainPID,User,ExecStart,Environment,EnvironmentFiles,WorkingDirectory"
+_PROPERTIES = (
+    "Id,LoadState,MainPID,User,ExecStart,Environment,EnvironmentFiles,UnsetEnvironment,"
+    "WorkingDirectory"
+)
+_ASSIGNMENT = re.compile(
+    r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:\\.|[^"\\])*)")?((?:\\.|[^\\\n])*)"""
+)
 
 
 class Unit(NamedTuple):
@@ -43,7 +49,9 @@ def parsed(block: str) -> Unit:
     environment = dict(word.partition("=")[::2] for word in _words(values.get("Environment", "")))
     for file in re.findall(r"(?m)^EnvironmentFiles?=/(.*) \(", block):
         for match in sorted(Path("/").glob(file)):
-            environment.update(variables(files.read_text(match)))
+            environment.update(_environment_file(files.read_text(match)))
+    for name in _words(values.get("UnsetEnvironment", "")):
+        environment.pop(name, None)
     line = values.get("ExecStart", "").partition("argv[]=")[2].partition(" ; ")[0]
     line = re.sub(r"\$\{?(\w+)\}?", lambda name: environment.get(name[1], ""), line)
     return Unit(
@@ -56,8 +64,18 @@ def parsed(block: str) -> Unit:
     )
 
 
+def _environment_file(text: str) -> dict[str, str]:
+    """Unlike a shell, systemd ignores a line with `export`, and keeps quotes within a value."""
+    return {
+        name: single
+        + re.sub(r'\\(?:\n|(["\\`$]))', r"\1", double)
+        + re.sub(r"\\(?:\n|(.))", r"\1", rest.strip())
+        for name, single, double, rest in _ASSIGNMENT.findall(text)
+    }
+
+
 def variables(text: str) -> dict[str, str]:
-    """Return the assignments in a file for systemd or a shell."""
+    """Return the assignments in a file for a shell."""
     found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)[ \t]*=(.*)", text)
     return {name: " ".join(_words(value)) for name, value in found}
 

@@ -6,12 +6,10 @@ import contextlib
 import json
 import re
 import shlex
-from collections.abc import Mapping
-from typing import Any
 
-from etcd_component.guest import placement, yaml_edit
+from etcd_component.guest import placement, vip_settings, yaml_edit, yaml_load
 from etcd_component.guest.access import DISCOVERY
-from etcd_component.guest.configuration import ETCD3, VIP_KEYS
+from etcd_component.guest.configuration import ETCD3
 from etcd_component.guest.placement import USUAL_NAMES, Placement
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import DIRECTORY, DeliveryRequest
@@ -20,6 +18,11 @@ PATRONI_FILE, VIP_FILE = "patroni.yml", "vip-manager.yml"
 RIVALS = ("url", "proxy", *DISCOVERY)
 """The keys of Patroni that beat `hosts`. The first two also replace the login."""
 _HEADER = "# Patroni uses keys "
+_ADDED_LINE = re.compile(
+    r"#|(export )?(?!(ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD)|NO_PROXY)=)\w+="
+    r"|--(?!etcd-(servers|cafile|certfile|keyfile)\b)"
+)
+"""A comment, variable or flag that is not ours."""
 
 
 def rendered(request: DeliveryRequest, place: Placement) -> dict[str, str]:
@@ -42,26 +45,29 @@ def is_patronis_own(text: str) -> bool:
     """Return whether a `patroni.yml` is a whole configuration, and not one that we have written."""
     keys = ("postgresql", "restapi", "name")
     with contextlib.suppress(Refusal):
-        return not yaml_edit.load(text, "").keys().isdisjoint(keys)
+        return not yaml_load.load(text, "").keys().isdisjoint(keys)
     return bool(re.search(rf"\b({'|'.join(keys)})\W*:", text))
 
 
 def carried_over(
     request: DeliveryRequest, name: str, present: str, new: str, place: Placement
-) -> str:
-    """Return the new text of a file in the set. Raises Refusal."""
+) -> str | None:
+    """Return the new text of a file in the set; None if it must start anew. Raises Refusal."""
     path = place.directory / name
-    if present == new or not present.strip() or not name.endswith((".yml", ".yaml")):
+    if present == new or not present.strip() or name in place.names:
         return new
+    if name.endswith((".env", ".args")):
+        added = (line for line in present.splitlines() if _ADDED_LINE.match(line))
+        return new + "".join(f"{line}\n" for line in added)
     if name == PATRONI_FILE:
         with contextlib.suppress(Refusal):
-            if placement.has_scope(request, present):
+            if placement.has_scope(request, present) and yaml_load.load(present, path):
                 return with_settings(name, present, new, path)
-        return new
+        return None
     if name == VIP_FILE:
         return with_settings(name, present, new, path)
     keys = ("etcd", "external") if name == "kubeadm.yaml" else ()
-    values = yaml_edit.section(yaml_edit.load(new, name), *keys)
+    values = yaml_load.section(yaml_load.load(new, name), *keys)
     if not keys:
         return yaml_edit.edited(present, keys, values, path)
     return "".join(
@@ -74,14 +80,10 @@ def carried_over(
 
 def with_settings(name: str, present: str, new: str, path: object) -> str:
     """Return a configuration with our keys as the rendered file `name` has them. Raises Refusal."""
-    wanted = yaml_edit.load(new, name)
+    wanted = yaml_load.load(new, name)
     if name == VIP_FILE:
-        return yaml_edit.edited(present, (), _with_deleted(wanted, *VIP_KEYS), path)
+        return vip_settings.edited(present, wanted, path)
     if present.startswith(_HEADER):
         present = re.sub(r"\A[^\r\n]*", lambda _: new.partition("\n")[0], present)
-    values = _with_deleted(wanted[ETCD3], "host", "srv_suffix", *RIVALS)
+    values = {**wanted[ETCD3], **dict.fromkeys(("host", "srv_suffix", *RIVALS))}
     return yaml_edit.edited(present, (ETCD3,), values, path)
-
-
-def _with_deleted(values: Mapping[str, Any], *keys: str) -> dict[str, Any]:
-    return {**values, **{key: None for key in keys if key not in values}}

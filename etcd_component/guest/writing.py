@@ -7,10 +7,18 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.etcd_api import errors
-from etcd_component.guest import configuration, etcd_login, file_set, memory, reporting, safe_files
+from etcd_component.guest import (
+    configuration,
+    etcd_login,
+    file_edit,
+    file_set,
+    memory,
+    reporting,
+    safe_files,
+)
 from etcd_component.guest.access import ConnectionSettings, TlsPaths
 from etcd_component.guest.accounts import UnixAccount
-from etcd_component.guest.changes import Changes, FileEdit, changed_meanwhile, kept_copy
+from etcd_component.guest.changes import Changes
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import Refusal
@@ -46,9 +54,10 @@ def apply(
             file_set.install(directory, changes.files, prepare)
         else:
             prepare(directory)
-        if changes.edit:
+        if changes.edit and found and (result := changes.result):
             path = changes.edit.path
-            _edit(changes.edit)
+            differs = (found.access, found.keys) != (result.access, result.keys)
+            file_edit.write(changes.edit, changes_settings=differs)
         if changes.link:
             path = changes.link
             _link(path, directory / f"{request.kind}.yml")
@@ -116,18 +125,6 @@ def _check_members(
                 f" CAs, but not with the new ones ({failures[url]}). Fix: update again, so that"
                 " this member gets its certificates"
             )
-
-
-def _edit(edit: FileEdit) -> None:
-    with safe_files.opened(edit.path) as file:
-        real = file.readlink()
-        with safe_files.opened(real.parent) as inside:
-            if not file.samefile(inside / real.name) or safe_files.read(real) != edit.before:
-                raise changed_meanwhile(edit.path)
-            if edit.before.text != edit.after.text:
-                copy = edit.after._replace(text=edit.before.text)
-                safe_files.replace(inside / kept_copy(real).name, copy)
-            safe_files.replace(inside / real.name, edit.after)
 
 
 def _link(link: Path, target: Path) -> None:

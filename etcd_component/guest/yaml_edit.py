@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent, MappingStartEvent
+from yaml.events import (
+    AliasEvent,
+    CollectionEndEvent,
+    CollectionStartEvent,
+    MappingStartEvent,
+    ScalarEvent,
+)
 from yaml.loader import SafeLoader
 
+from etcd_component.guest.yaml_load import document, line, load, section
 from etcd_component.shared.io.output import Refusal
 
 
@@ -27,68 +36,64 @@ class _Node(NamedTuple):
         pairs = zip(self.children[::2], self.children[1::2])
         return {getattr(key.event, "value", None): (key, value) for key, value in pairs}.get(name)
 
+    @property
+    def is_block_scalar(self) -> bool:
+        return getattr(self.event, "style", None) in {"|", ">"}
+
     def walk(self) -> Iterator[_Node]:
         yield self
         for child in self.children:
             yield from child.walk()
 
 
-def load(text: str, name: object) -> dict[str, Any]:
-    """Return the mapping in the text of the file `name`; do not change it. Raises Refusal."""
-    try:
-        value = _document(text)
-    except Exception as error:  # noqa: BLE001 - a wrong date or tag raises one of many
-        mark = getattr(error, "problem_mark", None)
-        place = f" near line {mark.line + 1}" if mark else ""
-        raise Refusal(f"{name} is not valid YAML{place}. Fix: correct it") from None
-    if not isinstance(value, dict):
-        raise Refusal(f"{name} has no settings. Fix: correct or delete it")
-    return value
-
-
-@functools.cache
-def _document(text: str) -> Any:
-    return SafeLoader(text).get_single_data()
-
-
-def section(document: Any, *path: str) -> dict[str, Any]:
-    """Return the mapping below these keys; empty if there is none."""
-    for key in path:
-        document = document.get(key) if isinstance(document, dict) else None
-    return document if isinstance(document, dict) else {}
+def entries(text: str) -> list[tuple[str, int, int]]:
+    """Return each top-level key of a valid text, with its first and its last line."""
+    nodes = _parsed(text).children if document(text, "") else ()
+    return [
+        (text[key.start : key.end].strip("'\""), line(text, key.start), line(text, value.end))
+        for key, value in zip(nodes[::2], nodes[1::2])
+    ]
 
 
 def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: object) -> str:
     """Return the text with these values in the section at `path`; None deletes a key.
 
-    Raises Refusal unless all else reads as before.
+    All comments stay. Raises Refusal unless all else reads as before.
     """
-    before = load(text, name)
+    before = load(text, name, may_be_empty=True)
     present = section(before, *path)
-    changes = {key: value for key, value in values.items() if present.get(key) != value}
+    changes = {
+        key: value
+        for key, value in values.items()
+        if (key in present if value is None else present.get(key) != value)
+    }
     if not changes:
         return text
-    try:
+    # The text of an error may quote a password.
+    with contextlib.suppress(Exception):
+        new = text
+        if document(text, name) is None:
+            new += f"{_newline(text)}{[*path, *changes][0]}:{_newline(text)}"
         for key, value in changes.items():
-            text = _with_key(text, [*path, key], value)
-        is_proved = load(text, name) == _expected(before, path, changes)
-    except Exception:  # noqa: BLE001 - its text may quote a password
-        is_proved = False
-    if not is_proved:
-        raise Refusal(
-            f"{name} was left alone, because {', '.join(changes)} cannot be changed there without"
-            " changing other settings. Fix: write each of these keys once, without YAML anchors"
-        )
-    return text
+            new = _with_key(new, [*path, key], value)
+        if load(new, name) == _expected(before, path, changes):
+            return new
+    has_anchors = before and any(node.event.anchor for node in _parsed(text).walk())
+    form = "without YAML anchors" if has_anchors else "as `key: value` on a line that ends with LF"
+    raise Refusal(
+        f"{name} was left alone, because {', '.join(changes)} cannot be changed there without"
+        f" changing other settings. Fix: write each of these keys {form}"
+    )
 
 
-def _expected(document: dict[str, Any], path: Sequence[str], changes: Mapping[str, Any]) -> Any:
+def _expected(values: dict[str, Any], path: Sequence[str], changes: Mapping[str, Any]) -> Any:
     if path:
-        return {**document, path[0]: _expected(section(document, path[0]), path[1:], changes)}
+        return {**values, path[0]: _expected(section(values, path[0]), path[1:], changes)}
     deleted = {key for key, value in changes.items() if value is None}
-    return {key: value for key, value in {**document, **changes}.items() if key not in deleted}
+    return {key: value for key, value in {**values, **changes}.items() if key not in deleted}
 
 
+@functools.lru_cache(maxsize=2)
 def _parsed(text: str) -> _Node:
     loader: Any = SafeLoader(text)
 
@@ -116,15 +121,36 @@ def _with_key(text: str, path: Sequence[str], value: Any) -> str:
         del rest[0]
         if not rest:
             text = _without_aliases(text, root, old)
-            if value is None:
-                return _deleted(text, mapping, key, old)
-            return _replaced(text, key, old, value)
+            if value is not None:
+                return _with_comments(text, _replaced(text, key, old, value), key)
+            # The key may be there twice.
+            text = _with_comments(text, _deleted(text, mapping, key, old), key)
+            return _with_key(text, path, None)
         if isinstance(old.event, MappingStartEvent):
             mapping = old
             continue
         merge = f"<<: *{old.event.anchor}" if isinstance(old.event, AliasEvent) else ""
-        return _with_key(f"{text[: key.end]}: {{{merge}}}{text[old.end :]}", path, value)
-    return _added(text, mapping, rest, value)
+        new = f"{text[: key.end]}: {{{merge}}}{text[old.end :]}"
+        return _with_key(_with_comments(text, new, key), path, value)
+    return text if value is None else _added(text, mapping, rest, value)
+
+
+def _with_comments(before: str, after: str, key: _Node) -> str:
+    """Put the comments that the change of a key has removed above its line."""
+    lost = Counter(_comments(before)) - Counter(_comments(after))
+    at, indent = _line_start(before, key.start), " " * key.event.start_mark.column
+    lines = "".join(f"{indent}{comment}{_newline(before)}" for comment in lost.elements())
+    return after[:at] + lines + after[at:]
+
+
+def _comments(text: str) -> list[str]:
+    outside, at = [], 0
+    for node in _parsed(text).walk():
+        if isinstance(node.event, ScalarEvent):
+            start = _line_end(text, node.start) if node.is_block_scalar else node.start
+            outside.append(text[at:start])
+            at = max(start, node.end)
+    return re.findall(r"#[^\r\n]*", "\n".join([*outside, text[at:]]))
 
 
 def _without_aliases(text: str, root: _Node, old: _Node) -> str:
@@ -144,7 +170,14 @@ def _replaced(text: str, key: _Node, old: _Node, value: Any) -> str:
     if isinstance(value, list) and old.children and not old.event.flow_style:
         first = old.children[0]
         dash = _newline(text) + text[_line_start(text, first.start) : first.start]
-        return text[: first.start] + dash.join(map(_flow, value)) + text[old.end :]
+        # An item that stays keeps the comment on its line.
+        kept = {
+            item.event.value: text[item.start : _line_end(text, item.end)]
+            for item in old.children
+            if isinstance(item.event, ScalarEvent)
+        }
+        items = dash.join(kept.get(each, _flow(each)) for each in value)
+        return text[: first.start] + items + text[_line_end(text, old.end) :]
     if old.start == old.end or old.children:
         return f"{text[: key.end]}: {_flow(value)}{text[old.end :]}"
     return text[: old.start] + _flow(value) + text[old.end :]
@@ -152,7 +185,9 @@ def _replaced(text: str, key: _Node, old: _Node, value: Any) -> str:
 
 def _deleted(text: str, mapping: _Node, key: _Node, old: _Node) -> str:
     if mapping.event.flow_style:
-        return text[: key.start] + re.sub(r"\A\s*, *", "", text[old.end :])
+        head, (tail, commas) = text[: key.start], re.subn(r"\A\s*, *", "", text[old.end :])
+        # JSON allows no comma after the last entry.
+        return (head if commas else re.sub(r",(\s*)\Z", r" \1", head)) + tail
     return text[: _line_start(text, key.start)] + text[old.end :].partition("\n")[2]
 
 
@@ -164,7 +199,12 @@ def _added(text: str, mapping: _Node, path: Sequence[str], value: Any) -> str:
         return f"{text[:at]}{comma}{_flow(path[0])}: {_flow(value)}{text[at:]}"
     indent = _newline(text) + " " * mapping.children[0].event.start_mark.column
     lines = "".join(f"{indent}{'  ' * depth}{key}:" for depth, key in enumerate(path))
-    at = mapping.end + len(text[mapping.end :].partition("\n")[0].rstrip("\r"))
+    *_, last = mapping.walk()
+    if last.is_block_scalar and not re.search(r"\S\n\Z", last.event.value):
+        # A line after it would change the line breaks at its end.
+        at = mapping.children[0].start
+        return f"{text[:at]}{lines.lstrip()} {_flow(value)}{indent}{text[at:]}"
+    at = _line_end(text, mapping.end)
     return f"{text[:at]}{lines} {_flow(value)}{text[at:]}"
 
 
@@ -177,4 +217,8 @@ def _newline(text: str) -> str:
 
 
 def _line_start(text: str, at: int) -> int:
-    return text.rfind("\n", 0, at) + 1
+    return text.rfind("\n", 0, at) + 1 or int(text.startswith("\ufeff"))
+
+
+def _line_end(text: str, at: int) -> int:
+    return at + len(text[at:].partition("\n")[0].rstrip("\r"))

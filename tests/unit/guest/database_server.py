@@ -26,6 +26,13 @@ OTHER_USER = 54321
 OWN = "name: db-1\npostgresql:\n  authentication: {superuser: {password: secret-of-postgres}}\n"
 
 
+def connected(report):
+    (program,) = report.programs
+    assert (report.error, program.problem, report.outdated) == ("", "", ())
+    assert (program.settings.differs, program.settings.login_works) == ((), True)
+    return program
+
+
 class _Gateway(BaseHTTPRequestHandler):
     def do_GET(self):
         self._send({"etcdserver": "3.6.0"})

@@ -9,14 +9,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.shared.protocol.delivery import LOOK
-from tests.unit.guest.database_server import OTHER_USER, OWN, Etcd
-
-
-def connected(report):
-    (program,) = report.programs
-    assert (report.error, program.problem, report.outdated) == ("", "", ())
-    assert (program.settings.differs, program.settings.login_works) == ((), True)
-    return program
+from tests.unit.guest.database_server import OTHER_USER, OWN, Etcd, connected
 
 
 @pytest.mark.parametrize("own", ["", "scope: main\n", "scope: main\nnamespace: /pg/\n"])

@@ -1,0 +1,91 @@
+"""Reading a program's YAML. An error names the line and the cause, and never quotes the text."""
+
+from __future__ import annotations
+
+import functools
+import re
+from typing import Any
+
+from yaml.loader import SafeLoader
+from yaml.nodes import MappingNode, Node, ScalarNode
+
+from etcd_component.shared.io.output import Refusal
+
+_MOST_REPEATED = 50_000
+"""How many characters the aliases of a file may add to it."""
+_CAUSES = {
+    "special characters": ("has a control character", "delete it"),
+    "character '\\t'": ("has a tab", "use spaces"),
+    "another document": ("has a second YAML document", "delete that `---`"),
+    "undefined alias": ("has an alias without an anchor", "quote a value that begins with `*`"),
+    "for the tag": ("has an unknown YAML tag", "quote a value that begins with `!`"),
+    "unhashable key": ("has a collection as a key", "fill in or quote any `{{ }}` there"),
+    "recursion depth": ("is nested too deeply, or has an alias within its anchor", "flatten it"),
+}
+"""The cause and the fix, by the words of PyYAML's error."""
+
+
+def load(text: str, name: object, *, may_be_empty: bool = False) -> dict[str, Any]:
+    """Return the mapping in the text of the file `name`; do not change it. Raises Refusal."""
+    value = document(text, name)
+    if value is None and may_be_empty:
+        return {}
+    if not isinstance(value, dict):
+        raise Refusal(f"{name} has no settings of the form `key: value`. Fix: correct or delete it")
+    return value
+
+
+def document(text: str, name: object) -> Any:
+    """Return the value of any type in a text; do not change it. Raises Refusal."""
+    if undecoded := re.search("[\udc80-\udcff]", text):
+        number = line(text, undecoded.start())
+        raise Refusal(f"{name} is not UTF-8 in line {number}. Fix: save it in that encoding")
+    try:
+        return _document(text)
+    except OverflowError:
+        raise Refusal(
+            f"the YAML aliases in {name} repeat more than {_MOST_REPEATED:,} characters."
+            " Fix: use fewer aliases"
+        ) from None
+    except Exception as error:  # noqa: BLE001 - a wrong date or tag raises one of many
+        mark = getattr(error, "problem_mark", None)
+        at = mark.index if mark else getattr(error, "position", None)
+        place = "" if at is None else f" near line {line(text, at)}"
+        cause, fix = _cause(error)
+        raise Refusal(f"{name} {cause}{place}. Fix: {fix}") from None
+
+
+def _cause(error: Exception) -> tuple[str, str]:
+    if isinstance(error, ValueError):
+        return "has a value that YAML takes for an invalid date or number", "quote it"
+    problem = str(getattr(error, "problem", error))
+    known = (cause for words, cause in _CAUSES.items() if words in problem)
+    return next(known, ("is not valid YAML", "correct it"))
+
+
+@functools.cache
+def _document(text: str) -> Any:
+    @functools.cache
+    def size(node: Node) -> int:
+        if isinstance(node, ScalarNode):
+            return len(node.value) or 1
+        entries = node.value if isinstance(node, MappingNode) else [node.value]
+        return 1 + sum(size(child) for entry in entries for child in entry)
+
+    loader: Any = SafeLoader(text)
+    root = loader.get_single_node()
+    if root and size(root) > len(text) + _MOST_REPEATED:
+        raise OverflowError
+    return root and loader.construct_document(root)
+
+
+def section(values: Any, *path: str) -> dict[str, Any]:
+    """Return the mapping below these keys; empty if there is none."""
+    for key in path:
+        values = values.get(key) if isinstance(values, dict) else None
+    return values if isinstance(values, dict) else {}
+
+
+def line(text: str, at: int) -> int:
+    """Return the number of the line that has this character."""
+    return text.count("\n", 0, at) + 1

@@ -1,0 +1,161 @@
+"""Files as people and templates write them: what an edit keeps, and what a refusal advises."""
+
+import re
+import shlex
+import subprocess
+
+import pytest
+
+from etcd_component.guest import processes, systemd
+from etcd_component.shared.protocol.delivery import RELOAD
+from tests.unit.guest.database_server import OWN, connected
+
+SCOPE = f"{OWN}namespace: /pg/\nscope: main\n"
+
+
+def installed(server, etcd, sections):
+    file = server.write("patroni/db-1.yml", SCOPE + sections.replace("OURS", etcd.endpoint))
+    server.install(file)
+    return file
+
+
+@pytest.mark.parametrize(
+    "sections",
+    [
+        "etcd3:\n  host: OURS\nzookeeper:\n  hosts: 127.0.0.1:2181\n",
+        "etcd3:\n  host: OURS\n  url:\n  proxy:\n  srv:\n",
+        "etcd3:\n  hosts: OURS\n  proxy:\n",
+        "etcd3:\n  protocol: https\n  hosts:\n",
+        "etcd:\ncitus: {group: 1}\n",
+    ],
+)
+def test_what_patroni_ignores_or_lacks_is_no_obstacle(server, etcd, sections):
+    file = installed(server, etcd, sections)
+    assert connected(server.visit(etcd.bundle(), config=file)).prefix == "/pg/main/"
+    assert all(server.load(file)["etcd3"].values())
+
+
+@pytest.mark.parametrize(
+    ("sections", "names"),
+    [
+        ("etcd: {host: 'OURS'}\n", "`etcd`"),
+        ("etcd: {}\netcd3: {host: 'OURS'}\n", "`etcd`"),
+        ("consul: {}\nzookeeper: {}\n", "`consul` and `zookeeper`"),
+        ("etcd3: {srv: a.test}\n", "`etcd3`"),
+    ],
+)
+def test_only_a_patroni_that_has_run_is_sent_to_the_migration(server, etcd, sections, names):
+    file = installed(server, etcd, sections)
+    text = file.read_text()
+    (new,) = server.visit(etcd.bundle(), config=file).programs
+    assert f"delete the section {names} ({file})" in new.problem
+    assert "move-patroni" not in new.problem
+    server.start()
+    assert "move-patroni" in server.visit(etcd.bundle(), config=file).programs[0].problem
+    assert file.read_text() == text
+
+
+def test_no_link_is_made_with_which_patroni_cannot_start(server, etcd):
+    file = server.write("patroni/a.yml", f"{SCOPE}etcd3:\n  host: {etcd.endpoint}\n  proxy:\n")
+    server.install("patroni")
+    assert f"delete `proxy` from {file}" in server.visit(etcd.bundle()).error
+    assert [*file.parent.iterdir()] == [file]
+    file.write_text(file.read_text().replace("proxy", "url"))
+    connected(server.visit(etcd.bundle()))
+
+
+def test_a_link_serves_for_a_name_that_differs_by_server(server, etcd):
+    named = server.etc / "patroni/db-2.yml"
+    assert "a link to it" in server.visit(etcd.bundle(), config=named).notes[0]
+    installed(server, etcd, "")
+    (program,) = server.visit(etcd.bundle(), config=named).programs
+    subprocess.run(shlex.split(re.search("`(ln .*?)`", program.problem)[1]), check=True)
+    connected(server.visit(etcd.bundle(), config=named))
+
+
+def test_the_first_copy_stays(server, etcd):
+    file = installed(server, etcd, "")
+    for _ in range(2):
+        connected(server.visit(etcd.bundle(), config=file))
+        assert file.with_name("db-1.yml.before-etcd").read_text() == SCOPE
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "added", "kept_in"),
+    [
+        ("generic", "etcdctl.env", "# mine\nexport ETCDCTL_DIAL_TIMEOUT=5s\n", ""),
+        ("kubernetes", "kube-apiserver.args", "--etcd-prefix=/mine\n", ""),
+        ("patroni", "patroni.yml", "tags: {mine: 1}\n", ""),
+        ("patroni", "patroni.yml", "tags: {mine\n", ".before-etcd"),
+    ],
+)
+def test_lines_that_were_added_to_our_files_are_kept(server, etcd, kind, name, added, kept_in):
+    server.visit(etcd.bundle("app", kind))
+    file = server.etc / "etcd-client/app" / name
+    file.write_text(file.read_text() + added)
+    for _ in range(2):
+        report = server.visit(etcd.bundle("app", kind))
+        assert (report.error, report.outdated, report.settings.differs) == ("", (), ())
+        assert file.with_name(name + kept_in).read_text().count(added) == 1
+
+
+def test_a_renewal_leaves_certificates_readable_but_no_key(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    paths = [server.etc / "patroni/etcd" / name for name in ("ca.crt", "client.crt", "client.key")]
+    for path in paths:
+        path.chmod(0o644)
+    for _ in range(2):
+        connected(server.visit(etcd.renewed(bundle), config=file))
+        assert [path.stat().st_mode & 0o777 for path in paths] == [0o644, 0o644, 0o600]
+
+
+@pytest.mark.root
+def test_a_key_that_its_owner_cannot_read_is_written_again(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    (key := server.etc / "patroni/etcd/client.key").chmod(0)
+    connected(server.visit(bundle, config=file))
+    assert key.stat().st_mode & 0o777 == 0o600
+
+
+def test_an_environment_file_is_read_as_systemd_does(server):
+    text = 'export A=1\nB=a"b"  c \nC=a,\\\nb\nD="x\nE=\\$y"\nF=\'\\$\'\nG=1\n;H=1\n'
+    file = server.write("env", text)
+    unit = systemd.parsed(f"Id=a\nEnvironmentFiles={file} (ignore_errors=no)\nUnsetEnvironment=G")
+    assert unit.environment == {"B": 'a"b"  c', "C": "a,b", "D": "x\nE=$y", "F": "\\$"}
+
+
+@pytest.fixture
+def mounted(server, etcd):
+    """The file of a running Patroni that has mounted only that, and a reader of what it sees."""
+    file = server.write("own dir/patroni.yml", OWN + server.copy(etcd.bundle()))
+    inside = server.write("inside/patroni.yml", "")
+    server.install(file)
+    server.start()
+    script = 'mount --bind "$0" "$1" && mount --rbind "${1%/*}" "${0%/*}" && echo && read -r _'
+    argv = ["unshare", "--mount", "sh", "-c", script, file, inside]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+        assert child.stdout.readline()
+        argv, unit = server.processes[0].argv, server.processes[0].unit
+        server.processes = [processes.find(child.pid)._replace(argv=argv, unit=unit)]
+        yield file, (server.etc / f"/proc/{child.pid}/root{file}").read_text
+
+
+@pytest.mark.root
+def test_a_mounted_file_is_edited_in_place(server, etcd, mounted):
+    file, seen = mounted
+    for user in ("a-much-longer-name", "short"):
+        assert connected(server.visit(etcd.bundle(user), config=file)).reload_is_due
+        assert (seen(), file.stat().st_mode & 0o777) == (file.read_text(), 0o600)
+        assert not seen().endswith("\n\n")
+
+
+@pytest.mark.root
+def test_a_mount_that_keeps_a_replaced_file_is_named(server, etcd, mounted):
+    file, seen = mounted
+    server.write("new", seen()).replace(file)
+    report = server.visit(etcd.bundle(), RELOAD, config=file)
+    (program,) = report.programs
+    assert (report.error, program.settings.differs) == ("", ("password",))
+    assert f"does not see this server's {file}" in program.problem
+    file.unlink()
+    assert "own mounts" in server.visit(etcd.bundle(), config=file).programs[0].problem
