@@ -65,7 +65,7 @@ COMMANDS: Final = {
     "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key",
         "defragment one member after another, and disarm the alarm NOSPACE"),
     "relogin": ("relogin.run", f"stack {_SETTINGS} --host-key",
-        "write the current SSH logins into the state, for later removals and checks"),
+        "write the current SSH logins and script into the state, for removals and checks"),
     "switch-transport": ("switch_transport.run", f"stack --to --cluster {_SETTINGS}",
         "save the state and convert it to another SSH transport; no step runs"),
     "migrate": ("migrate.run", "stack --new-outputs",

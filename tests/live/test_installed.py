@@ -119,7 +119,7 @@ def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, no
     user(f"etcd-cluster preflight --node {nodes.address(0)}")
     assert "etcd-1-member" in user("etcd-cluster preview --diff")
     program = user.directory / "__main__.py"
-    # Only the built-in transport has a use for `relogin`.
+    # Only the built-in transport has logins for `relogin` to replace.
     start = program.read_text().partition("cluster = ")[0].replace('"openssh"', '"builtin"')
     program.write_text(start + OWN_PROGRAM)
     user(UP)

@@ -26,7 +26,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client, route
+from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -59,8 +59,34 @@ def run(stack: str, **flags: Any) -> int:
             if warnings := _firewall_warnings(source, plan, record):
                 title = f"{record.name} ({record.address}): leaves after the others have joined"
                 terminal.show("\n  ".join([title, *warnings]))
+    _check_monitor(source, configuration)
     _check_servers(source, configuration)
     return 0 if all(passed for passed, _ in results) else 1
+
+
+def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
+    """Print any warnings about the login on the monitor's machine."""
+    if configuration:
+        monitor = configuration.monitor
+        found = [monitor.node.login] if monitor and not monitor.lost else []
+    else:
+        recorded = (each for each in stack.previous.monitor.claimed.values() if not each.lost)
+        found = [stack.login(each.claimed_with) for each in recorded if each.claimed_with]
+    for login in found:
+        problem = render(logins.problem(login), stack.terms)
+        for warning in [f"warning: {problem}"] if problem else _sudo_warnings(stack, login):
+            terminal.show(f"monitor ({login.host}): {warning}")
+
+
+def _sudo_warnings(stack: Stack, login: Login) -> list[str]:
+    """Return the warnings about a login's settings in sudoers; none if it cannot list them."""
+    own = route.effective(login)
+    if login.sudo and own.user != DEFAULT_USER:
+        with suppress(InspectionError):
+            _, listing, _ = client.run_once(login, "sh -s", sudo_listing.SCRIPT, SECONDS)
+            found = sudo_listing.warnings(own, listing)
+            return [f"warning: {render(each, stack.terms)}." for each in found]
+    return []
 
 
 def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
@@ -69,17 +95,20 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
         servers = configuration.servers
     else:
         servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
-    problems = for_each(_server_problem, [each.login for each in servers])
-    for server, problem in zip(servers, problems, strict=True):
-        result = "login and Python work"
-        if problem:
-            result = f"warning: an update would deliver no files: {render(problem, stack.terms)}"
+    results = for_each(lambda each: _server_result(stack, each.login), servers)
+    for server, result in zip(servers, results, strict=True):
         terminal.show(f"server {server.address}: {result}")
 
 
-def _server_problem(login: Login) -> str:
+def _server_result(stack: Stack, login: Login) -> str:
     if login.lacks_host_key:  # It is trusted on first use, and this sends it no secret.
         login = replace(login, obstacle=())
+    if problem := _server_problem(login):
+        return f"warning: an update would deliver no files: {render(problem, stack.terms)}"
+    return "\n  ".join(["login and Python work", *_sudo_warnings(stack, login)])
+
+
+def _server_problem(login: Login) -> str:
     command, guest = command_line.guest(sudo=login.sudo)
     try:
         if problem := nodes.login_failure(login):
@@ -165,13 +194,16 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         return False, f"not checked: {error}{advice}"
     with suppress(InspectionError):
         result = document_in(printed, "passed")
-        warnings = "".join(f"\n  {line}" for line in result["warnings"])
+        warnings = "".join(
+            f"\n  {line}" for line in (*result["warnings"], *_sudo_warnings(stack, login))
+        )
         if not result["passed"]:
             return False, f"preflight failed:{result['details']}{warnings}"
         if status == 0 and command_line.proves(printed):
             return True, f"preflight passed ({result['details']}){warnings}"
     reason = nodes.failure_reason(login, status, complaint, printed)
-    if status == 1 and not login.sudo and route.effective(login).user != DEFAULT_USER:
+    is_explained = isinstance(reason, Failure) and reason.remedy
+    if status == 1 and not is_explained and route.effective(login).user != DEFAULT_USER:
         reason = logins.problem(login) or reason
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."

@@ -6,7 +6,7 @@ from typing import Final
 
 from etcd_component.observe.connections.logins import SECONDS
 from etcd_component.remote_agent.command_line import with_sudo
-from etcd_component.ssh import Login, client, failures
+from etcd_component.ssh import Login, client, route, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 
@@ -47,4 +47,4 @@ def _machine(login: Login) -> tuple[str, str]:
         return "", nodes.failure_reason(login, status, log, printed)
     if not found:
         return "", "the login runs no commands"
-    return ("", failures.NOT_ROOT) if int(found[1]) else (found[0], "")
+    return ("", sudoers.not_root(route.effective(login))) if int(found[1]) else (found[0], "")

@@ -16,9 +16,9 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryRequest,
 )
 from etcd_component.shared.values.json_object import json_object
-from etcd_component.ssh import client
+from etcd_component.ssh import client, route, sudoers
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import NOT_ROOT, failure
+from etcd_component.ssh.failures import failure
 from etcd_component.status.collect.nodes import failure_reason
 
 _SECONDS = {LOOK: 25, RELOAD: 60 + 2 * RELOAD_SECONDS}
@@ -43,5 +43,5 @@ def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryRep
         # Only the first line is quoted. A forced command may echo its input, which has secrets.
         reason = failure_reason(login, status, complaint, printed.partition("\n")[0])
         if status == NOT_ROOT_STATUS:
-            reason = NOT_ROOT
+            reason = sudoers.not_root(route.effective(login))
     return [DeliveryReport(request.client, reason, has_answered=False) for request in requests]

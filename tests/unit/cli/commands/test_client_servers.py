@@ -17,7 +17,7 @@ UNKNOWN = B.with_obstacle("its host key is unknown", "add it")
 
 
 def test_preflight_names_a_server_that_is_not_ready_and_passes(monkeypatch, capsys):
-    previous = mock.Mock(servers=(A, UNKNOWN))
+    previous = mock.Mock(servers=(A, UNKNOWN), monitor=StackRecord().monitor)
     stack = mock.Mock(previous=previous, terms=Terms.ARGUMENTS, login=lambda each: each)
     stack.configuration.return_value, stack.recorded_clusters.return_value = None, ()
     monkeypatch.setattr(preflight, "Stack", lambda _: stack)

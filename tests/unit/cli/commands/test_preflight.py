@@ -33,6 +33,7 @@ _SSH = """#!/bin/sh
 [ "$1" != -G ] || exec /usr/bin/ssh "$@"
 host=$(sed -n 's/^ *HostName //p' "$2")
 for last; do :; done
+case $last in *'; sh -s') exec cat {directory}/sudo;; esac
 printf '%s' "$last" >{directory}/$host.command
 wc -c >{directory}/$host.bytes
 cat {directory}/$host.out
@@ -70,6 +71,7 @@ class Stack:
             "etcd:sshHostKeyChecking": {"value": "false"},
         }
         (directory / "configuration.json").write_text(json.dumps(values))
+        (directory / "sudo").touch()
         self.write_state()
         self.answer("10.0.0.1", PASSED + PROOF)
         self.answer("10.0.0.2", (PASSED + PROOF).replace("etcd-1", "etcd-2"))
@@ -341,3 +343,23 @@ def test_a_tainted_node_is_refused_before_any_machine_is_asked(stack: Stack) -> 
     with pytest.raises(ReportedError, match="`taint` of etcd-1-node: this would uninstall etcd-1"):
         preflight.run("prod")
     assert not [*stack.directory.glob("*.command")]
+
+
+def test_each_machine_whose_sudo_records_input_gets_a_warning(stack, monkeypatch, capsys):
+    file = stack.directory / "configuration.json"
+    values = json.loads(file.read_text())
+    inventory = values["etcd:inventory"]["objectValue"]
+    hosts = [{"address": "10.0.0.3", "ansible_user": "dba"}]
+    app = {"kind": "generic", "prefix": "/a/", "hosts": hosts}
+    inventory["etcd"]["vars"]["etcd_clients"] = {"app": app}
+    monitor = {"host": "10.0.0.4", "ansible_user": "watch"}
+    for key, value in ("inventory", inventory), ("etcd_monitor", monitor):
+        values[f"etcd:{key}"] = {"value": json.dumps(value)}
+    file.write_text(json.dumps(values))
+    for host in "10.0.0.3", "10.0.0.4":
+        stack.answer(host)
+    (stack.directory / "sudo").write_text("Matching Defaults entries for a on b:\n    log_input\n")
+    status, output = run(monkeypatch, capsys)
+    assert (status, output.count("warning: sudo records the input of")) == (0, 3)
+    for user in "ops", "dba", "watch":
+        assert f"`Defaults:{user} !log_input, !log_output`" in output
