@@ -42,3 +42,6 @@ def test_a_minority_that_was_restored_by_hand_rejoins(cluster, size, odd):
     eventually("all are one cluster", members.is_healthy)
     assert {members.get(seq, "key") for seq in members.seqs} == {"of the majority"}
     assert members.pids()[len(odd) :] == before[len(odd) :]
+
+    members.stop(1)
+    assert "etcd-1 did not answer, so a split brain" in members.access(size).stdout

@@ -195,9 +195,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
         )
     elif state.is_stopped_for_restore:
         put("to do       a restore has stopped it and is not finished; run `pulumi up`")
-    elif found := split_brain.look(instance):
-        put(f"split brain {sides.in_a_clause(found)}")
-        put(f"to do       {split_brain.CHOOSE}")
+    elif not _describe_sides(put, instance):
         return False
     elif evidence := divergence.look(instance, unit):
         put(f"data        {PROBLEM} ({evidence})")
@@ -205,6 +203,17 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
         put(Text("to do       {fix}", fix=fix))
     return stage == JOINED
+
+
+def _describe_sides(put: _Put, instance: Instance) -> bool:
+    """Describe a split brain, and who may hide one. Returns False if one was found."""
+    found = split_brain.compare(instance)
+    if found.silent:
+        put(f"peers       {found.doubt}")
+    if found.sides:
+        put(f"split brain {sides.in_a_clause(found.sides)}")
+        put(f"to do       {split_brain.CHOOSE}")
+    return not found.sides
 
 
 def _describe_members(put: _Put, instance: Instance, client: EtcdClient) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from dataclasses import replace
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from etcd_component.advice import codes
 from etcd_component.agent.etcd import wal
@@ -14,7 +14,7 @@ from etcd_component.agent.fence import callers, check, record
 from etcd_component.agent.runtime import node_state
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
-from etcd_component.shared.io.output import refuse, warn
+from etcd_component.shared.io.output import refuse, warn, warnings
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.next_start import save_snapshot
 from etcd_component.shared.members.peer import Peer, parse_peers
@@ -42,19 +42,45 @@ def stored_members(data: Path) -> tuple[Member, ...]:
         return ()
 
 
-def look(instance: Instance, declared: str = "") -> tuple[Side, ...]:
-    """The sides among this member and the peers that answer; empty if they are one cluster.
+class Comparison(NamedTuple):
+    """What the answers of the peers show."""
 
-    `declared` is the option --peers.
-    """
-    if not sides.find(_accounts(instance, declared)):
-        return ()
+    sides: tuple[Side, ...]
+    """Empty if this member and those that answer are one cluster."""
+    silent: tuple[str, ...]
+
+    @property
+    def doubt(self) -> str:
+        """A clause on the silent peers; empty without any."""
+        if not self.silent:
+            return ""
+        return codes.Coded(
+            "split-not-ruled-out",
+            "{names} did not answer, so a split brain is not ruled out",
+            names=", ".join(self.silent),
+        )
+
+
+def compare(instance: Instance, declared: str = "") -> Comparison:
+    """Ask the peers. `declared` is the option --peers."""
+    found = _compare_once(instance, declared)
+    if not found.sides:
+        return found
     # A member that replays its log after a start has an old member list for a moment.
     time.sleep(_PAUSE)
-    return sides.find(_accounts(instance, declared))
+    return _compare_once(instance, declared)
 
 
-def _accounts(instance: Instance, declared: str) -> list[Account]:
+def look(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple[Side, ...]:
+    """Return the sides that `compare` finds, and warn once in a run of the same silent peers."""
+    found = compare(instance, declared)
+    text = f"{instance.name}: {found.doubt}"
+    if warns and found.silent and not any(text in each for each in warnings()):
+        warn(text)
+    return found.sides
+
+
+def _compare_once(instance: Instance, declared: str) -> Comparison:
     state, own = node_state.read(instance.paths), Peer(instance.name, instance.peer_url)
     named = parse_peers(declared)
     by_url = {peer.url: peer for peer in (*record.peers(instance), *named, own)}
@@ -84,7 +110,19 @@ def _accounts(instance: Instance, declared: str) -> list[Account]:
         if each.cluster_id != replaced
     )
     # A member may answer at a former address too.
-    return [*{each.name: each for each in relevant}.values()]
+    compared = [*{each.name: each for each in relevant}.values()]
+    heard = {own.name, *(_named(each).name for each in accounts)}
+    silent = {peer.name for peer in by_url.values() if peer not in answers} - heard
+    return Comparison(sides.find(compared), tuple(sorted(silent & _members(instance, compared))))
+
+
+def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:
+    """The names of those that may have data: not of removed members, nor of those yet to join."""
+    listed = {entry.name for each in accounts for entry in each.members if entry.started}
+    if listed <= {instance.name} and instance.holds_member:
+        # `force-new-cluster` leaves such a list, while the former members keep their data.
+        return {peer.name for peer in record.peers(instance)}
+    return listed
 
 
 def _named(account: Account) -> Account:
@@ -103,9 +141,11 @@ def is_stopped_side(instance: Instance, found: Sequence[Side]) -> bool:
     return own is not None and not own.running
 
 
-def require_one_running(instance: Instance, denial: str, declared: str = "") -> tuple[Side, ...]:
+def require_one_running(
+    instance: Instance, denial: str, declared: str = "", *, warns: bool = True
+) -> tuple[Side, ...]:
     """Raises Refusal, which begins with `denial`, if several sides run. Returns all sides."""
-    found = look(instance, declared)
+    found = look(instance, declared, warns=warns)
     if len(sides.running(found)) > 1:
         refuse_until_chosen(denial, found)
     return found

@@ -113,7 +113,9 @@ def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
     """
     view = view_of(instance, session)
     if not view.raises_quota:
-        split_brain.require_one_running(instance, f"{instance.name} is not restarted")
+        # A closed gate waits for the silent members, and names them if it gives up.
+        denial = f"{instance.name} is not restarted"
+        split_brain.require_one_running(instance, denial, warns=_is_open(view))
     if _is_open(view):
         others = [each for each in view.others or () if each.is_voter]
         healthy = [each.listed for each in others if each.listed and not each.error]

@@ -1,5 +1,6 @@
 """The commands of the agent in a split brain."""
 
+import contextlib
 from types import SimpleNamespace
 
 import pytest
@@ -150,3 +151,30 @@ def test_the_status_of_a_node_names_the_sides(joined, etcd, capsys):
     assert f"split brain {SPLIT} (etcd-1, etcd-2) and (etcd-3)" in output
     assert f"to do       {split_brain.CHOOSE}" in output
     assert etcd.changes == []
+
+
+DOUBT = "did not answer, so a split brain is not ruled out"
+
+
+@pytest.mark.parametrize("is_forced", [False, True])
+def test_silent_peers_are_named_once_and_nothing_is_refused(etcd, capsys, is_forced):
+    if is_forced:
+        force(etcd, 1)
+    etcd.down = {2, 3}
+    split_brain.require_one_running(etcd.instance, "denied")
+    split_brain.require_safe_start(etcd.instance, PEERS)
+    split_brain.check_backup(etcd.instance)
+    assert capsys.readouterr().out == f"warning: etcd-1: etcd-2, etcd-3 {DOUBT}\n"
+
+
+def test_a_silent_peer_that_no_member_lists_is_not_named(etcd):
+    del etcd.members[3]
+    etcd.down = {3}
+    assert split_brain.compare(etcd.instance, PEERS) == ((), ())
+
+
+def test_the_status_of_a_node_names_silent_peers(joined, etcd, capsys):
+    etcd.down = {3}
+    with contextlib.suppress(SystemExit):
+        joined.run("status")
+    assert f"peers       etcd-3 {DOUBT}" in capsys.readouterr().out
