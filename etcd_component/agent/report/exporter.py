@@ -56,11 +56,10 @@ def _start(instance: Instance, started: list[str]) -> None:
     except Refusal:
         refuse(
             Text(
-                "{name}: {started} cannot be started; see `journalctl -u {exporter}.socket`. Does"
+                "{name}: {started} cannot be started; see `systemctl status {started}`. Does"
                 " another program use the port ({etcd_exporter_port})?",
                 name=name,
                 started=" ".join(started),
-                exporter=exporter,
             )
         )
     say(f"{name}: node metrics are written every 30 seconds{listens}")

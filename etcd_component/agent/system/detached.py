@@ -32,7 +32,7 @@ def call(function: Callable[[], _T]) -> _T:
         try:
             result = pickle.load(stream)  # noqa: S301 - from this program's own child
         except (EOFError, pickle.UnpicklingError):
-            refuse("the agent was killed on the node; `journalctl -k` shows a lack of memory")
+            refuse("the agent was killed on the node; see `journalctl -e` for a lack of memory")
     if isinstance(result, Exception):
         raise result
     return cast("_T", result)

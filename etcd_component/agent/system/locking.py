@@ -40,8 +40,8 @@ def hold(directory: Path, name: str, program: str, seconds: float) -> None:
                 announced = True
             if waited > seconds:
                 refuse(
-                    f"another {program} has been running here for ten minutes; see `fuser -v"
-                    f" {path}`"
+                    f"another {program} has been running here for ten minutes; "
+                    f"`find /proc/[0-9]*/fd -lname {path}` as root shows its process ID"
                 )
             time.sleep(0.05)
         # The previous holder may have deleted the file; a lock on a deleted file has no effect.

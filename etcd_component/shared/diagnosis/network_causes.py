@@ -216,8 +216,9 @@ def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
     link = faults[0].link
     problem = f"another program answers in the place of {name}: {_who(faults)}"
     fix = (
-        f"stop what holds port {link.port} on {name} (`ss -ltnp` shows it); if that is etcd, find"
-        f" the forwarding rule or the other machine that answers for {link.address}"
+        f"stop what holds port {link.port} on {name} (`ss -ltnp` as root shows it); if that is"
+        " etcd or nothing, find the forwarding rule or the other machine that answers for"
+        f" {link.address}"
     )
     remedy = by_hand(Action.OTHER, fix, name)
     return Cause(PEER_FOREIGN, problem, remedy, name, (name,))

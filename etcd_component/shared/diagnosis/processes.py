@@ -111,7 +111,7 @@ def ended(name: str, seen: Readings) -> Iterator[Cause]:
         last = f"; {ending}" if ending.kind else ""
         yield of_member(START_LIMIT, name, problem + last, remedy)
     elif ending.is_overcome and ending.age < _RECENT and ending.kind in {SIGNALLED, OUT_OF_MEMORY}:
-        look = f"the sender is unknown; see `journalctl -k` on {name} for a lack of memory"
+        look = f"the sender is unknown; see `journalctl --since -1h | grep -i kill` on {name}"
         remedy = (
             by_hand(Action.LOOK, look, name) if ending.kind == SIGNALLED else _more_memory(name)
         )

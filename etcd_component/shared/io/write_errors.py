@@ -34,7 +34,7 @@ def free_inodes(directory: Path | str) -> str:
     """The words of the remedy for a lack of inodes."""
     return (
         f"free inodes by deleting files on the disk of {directory} (`df -i` counts them, and"
-        " `du --inodes -x` finds the files)"
+        " `du --inodes -x` in its mount point finds the files)"
     )
 
 

@@ -8,6 +8,7 @@ from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.machine.node_services import BACKUP
+from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
 from etcd_component.status.findings.services import unmanaged
@@ -121,8 +122,9 @@ def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
     if backup.error:
         words = f"correct this error of target {backup.target}: {backup.error.removesuffix('.')}"
         return Remedy("", fix=Manual(Action.OTHER, words))
+    timer = f"{BACKUP.unit(Paths(cluster))}.timer"
     words = (
         f"find out why target {backup.target} is behind, with `etcd-node backups --cluster"
-        f" {cluster}` and `systemctl list-timers` as root on a node"
+        f" {cluster}` and `systemctl status {timer}` as root on a node"
     )
     return Remedy("see `etcd-node backups` on a node", look=Manual(Action.LOOK, words))

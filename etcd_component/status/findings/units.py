@@ -64,7 +64,10 @@ DROP_IN = FindingType("drop-in", Section.OTHER, "A note: a drop-in changes the u
 
 _LACKS_ADDRESS = "cannot assign requested address"
 _ON_THE_NODE = {
-    "address already in use": "stop the program that uses etcd's port (`ss -ltnp` names it)",
+    "address already in use": (
+        "stop the program that uses etcd's port, or end its connection from that port"
+        " (`ss -tanp{selection}` as root names it; TIME-WAIT ends within a minute)"
+    ),
     _LACKS_ADDRESS: "give the machine its address back (`ip address` lists them)",
 }
 """No update removes these errors of etcd, so each has its own cure."""
@@ -115,9 +118,11 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
     if (ending := facts.readings.ending).kind:
         problem += f" ({ending})"
     if error := next((error for error in _ON_THE_NODE if error in crash), ""):
+        port = re.search(r":(\d+): bind", crash)
+        cure = _ON_THE_NODE[error].format(selection=f" sport = :{port[1]}" if port else "")
         remedy = Remedy(
             "{cure}",
-            cure=Manual(Action.OTHER, _ON_THE_NODE[error], row.name),
+            cure=Manual(Action.OTHER, cure, row.name),
             then=_start(row, facts),
         )
         if error == _LACKS_ADDRESS:

@@ -75,7 +75,8 @@ def hide_by_failed_probes(view: ClusterView) -> Iterator[Finding]:
         if probes.intersection(finding.type.needs):
             continue
         if finding.type is UNIT_DOWN and "journal" in probes:
-            words = f"see `systemctl status` on {finding.member} for why etcd is down"
+            unit = next(row.unit for row in view.rows if row.name == finding.member)
+            words = f"see `systemctl status {unit}` on {finding.member} for why etcd is down"
             yield replace(finding, remedy=by_hand(Action.LOOK, words, finding.member))
         else:
             yield finding

@@ -97,6 +97,11 @@ def test_no_rejoin_is_proposed_if_etcd_crashes_for_another_reason(
     assert edits(observation) == proposed
 
 
+def test_the_command_for_a_port_in_use_also_shows_an_outgoing_connection() -> None:
+    observation = crashed(three(), "listen tcp [::1]:2390: bind: address already in use", "machine")
+    assert "`ss -tanp sport = :2390`" in finding_of(observation, "unit-down").message
+
+
 def test_a_rejoin_is_proposed_for_one_corrupt_member_and_not_for_two() -> None:
     observation = three()
     one_alarm = dataclasses.replace(observation.status, alarms=(Alarm(2, "CORRUPT"),))
