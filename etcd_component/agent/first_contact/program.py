@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 _INSTALLED = Path("/usr/local/sbin")
+_COUNTERS = r"(-repair-\d+)?(-restore-\d+)?"
 
 
 def main(program: str, step: str, *arguments: str) -> None:
@@ -69,15 +70,22 @@ def _uninstall(program: str, path: str, claim: str, *options: str) -> None:
     else:
         print(f"there is nothing on this machine [{program} uninstall done]")
     with contextlib.suppress(OSError):
-        # Former uploads have other values of etcd_rejoin or etcd_repair at the end of their names.
-        for former in sent.parent.iterdir():
-            if _stem(former) == _stem(sent):
-                former.unlink()
+        for upload in [each for each in sent.parent.iterdir() if _is_upload(each, sent)]:
+            upload.unlink()
         sent.parent.rmdir()
 
 
-def _stem(path: Path) -> str:
-    return re.sub(r"(-\d+)?(-repair-\d+)?$", "", path.name)
+def _is_upload(path: Path, sent: Path) -> bool:
+    """Whether it is `sent`, or an upload for other counters or a former address."""
+    stem = re.sub(rf"(-\d+)?{_COUNTERS}$", "", sent.name)
+    # A longer number in the place of the rejoin counter is rather the date of somebody's copy.
+    end = r"(-\d{1,3})?" + _COUNTERS
+    if path == sent or re.fullmatch(re.escape(stem) + end, path.name):
+        return True
+    moved = re.escape(stem.rpartition("-")[0]) + r"-(\d+\.[\d.]+|[\da-f]*:[\da-f:]+)" + end
+    # A newer file is for the claim that follows, or is still arriving.
+    is_older = sent.exists() and path.lstat().st_mtime < sent.stat().st_mtime
+    return is_older and bool(re.fullmatch(rf"{moved}|\.upload-\w{{6}}", path.name))
 
 
 if __name__ == "__main__":

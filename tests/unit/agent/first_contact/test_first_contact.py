@@ -151,7 +151,7 @@ def test_successful_uninstall_deletes_the_uploads_of_the_instance(
     directory = home / ".etcd-node"
     directory.mkdir()
     # There are also uploads with other values of etcd_rejoin and etcd_repair.
-    suffixes = {"", "-repair-1", "-2", "-2-repair-9", suffix}
+    suffixes = {"", "-repair-1", "-2", "-2-repair-9", "-restore-1", "-2-repair-9-restore-3", suffix}
     uploads = [home / f"{FILE}{end}" for end in suffixes]
     other = directory / "etcd-node-other-1-admin-10.10.10.10"
     another = directory / "etcd-node-etcd-1-admin-10.10.10.100"
@@ -199,3 +199,24 @@ def test_a_home_that_is_closed_to_root_is_named_and_lets_an_uninstall_pass(home,
         assert "is closed to root" in refused("login")
         assert "is closed to root" in refused("claim", FILE, "0" * 64)
         program.main(PROGRAM, "uninstall", FILE, "/nowhere")
+
+
+@pytest.mark.parametrize(
+    ("name", "is_older", "is_ours"),
+    [
+        ("etcd-node-etcd-1-root-10.0.0.1", False, True),
+        ("etcd-node-etcd-1-root-10.0.0.9-2", True, True),
+        ("etcd-node-etcd-1-root-10.0.0.9-2", False, False),
+        (".upload-x7Kq2b", True, True),
+        (".upload-x7Kq2b", False, False),
+        ("etcd-node-etcd-1-root-10.0.0.1-20261228", True, False),
+        ("etcd-node-etcd-1-root-10.0.0.1.bak", True, False),
+        ("etcd-node-other-1-root-10.0.0.1", True, False),
+    ],
+)
+def test_uploads_from_before_a_restore_or_a_move_are_ours(tmp_path, name, is_older, is_ours):
+    sent, other = tmp_path / "etcd-node-etcd-1-root-10.0.0.1-restore-2", tmp_path / name
+    for path, time in ((sent, 2), (other, 1 if is_older else 3)):
+        path.touch()
+        os.utime(path, (time, time))
+    assert program._is_upload(other, sent) == is_ours
