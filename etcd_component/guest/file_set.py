@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import shutil
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -73,6 +74,7 @@ def _activate(inside: Path, name: str) -> None:
 
 def _remove_unused(inside: Path) -> None:
     for path in inside.glob(f"{_SET}*"):
-        if not safe_files.is_same(path, inside / CURRENT):
+        is_own = re.fullmatch(rf"{_SET}[0-9a-f]{{12}}(-copied)?", path.name)
+        if is_own and not safe_files.is_same(path, inside / CURRENT):
             with contextlib.suppress(OSError):
                 shutil.rmtree(path)

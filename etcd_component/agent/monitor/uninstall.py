@@ -19,6 +19,7 @@ from etcd_component.shared.machine.monitor_paths import (
     INSTALLED,
     INSTALLING,
     MADE_PARENT,
+    MARK,
     OWNER,
     PROGRAM,
     REAL_DATA,
@@ -32,6 +33,9 @@ from etcd_component.shared.machine.paths import UNITS
 if TYPE_CHECKING:
     from etcd_component.agent.monitor.options import RemovalOptions
     from etcd_component.agent.runtime.frame import Run
+
+_OWN = (MARK, "cache", "data", "flock.lock", "indexdb", "metadata", "snapshots", "tmp")
+"""What etcd-monitor and VictoriaMetrics put into the data directory."""
 
 
 def run(run: Run[RemovalOptions]) -> None:
@@ -70,8 +74,9 @@ def _remove_data(*, remove: bool) -> str:
         return f" Its data remains in {data}."
     if reason := data_directory.reason_to_stay(Path(data), real):
         return f" {reason}"
-    backups = data_directory.remove(real, MADE_PARENT)
-    return f" {backups}" if backups else ""
+    others = {path.name for path in real.iterdir()} - {*_OWN, data_directory.LOST_AND_FOUND}
+    kept = data_directory.remove(real, MADE_PARENT, sorted(others))
+    return f" {kept}" if kept else ""
 
 
 def _remove_configuration() -> None:

@@ -208,3 +208,11 @@ def test_vip_manager_does_not_replace_a_certificate_that_patroni_uses(server, et
     before = (server.etc / "tls/client.crt").read_text()
     (program,) = server.visit(bundle).programs
     assert (program.settings.differs, (server.etc / "tls/client.crt").read_text()) == ((), before)
+
+
+def test_a_copy_of_a_set_outlasts_the_next_delivery(tmp_path):
+    install(tmp_path, "old")
+    current = (tmp_path / file_set.CURRENT).resolve()
+    copy = shutil.copytree(current, tmp_path / f"{current.name}.bak")
+    install(tmp_path, "new")
+    assert (copy.exists(), current.exists()) == (True, False)

@@ -31,7 +31,7 @@ def monitor(free, monkeypatch):
     free.run(claim(free))
     installed = {STORE: OUR_UNIT, ALERTS: OUR_UNIT, "url": "http://127.0.0.1:8428\n", "end": ""}
     free.run(f"files --kind config --data {free.data}", join_sections(installed))
-    free.write(free.data / "metrics", "samples")
+    free.write(free.data / "data/metrics", "samples")
     free.machine.systemctl_calls.clear()
     monkeypatch.setattr(client, "get", lambda _: "")
     return free
@@ -254,9 +254,16 @@ def test_removal_can_be_repeated(monitor):
         assert not monitor.users
 
 
+def test_files_of_others_in_the_data_directory_stay(monitor, capsys):
+    monitor.write(monitor.data / "data.bak/metrics", "samples")
+    monitor.run(ERASE)
+    assert [path.name for path in monitor.data.iterdir()] == ["data.bak"]
+    assert "other files (data.bak) were kept" in capsys.readouterr().out
+
+
 def test_data_and_its_user_stay_by_default(monitor):
     monitor.run("uninstall --owner ours")
-    assert (monitor.data / "metrics").exists()
+    assert (monitor.data / "data/metrics").exists()
     assert monitor_paths.USER in monitor.users
 
 
@@ -270,14 +277,14 @@ def test_user_stays_for_the_data_on_a_missing_disk(monitor):
 def test_data_with_a_mount_inside_is_not_deleted(monitor):
     monitor.mount(monitor.data / "cache")
     monitor.run(ERASE)
-    assert (monitor.data / "metrics").exists()
+    assert (monitor.data / "data/metrics").exists()
 
 
 def test_data_of_a_server_that_does_not_stop_is_not_deleted(monitor):
     monitor.machine.failing_command = "disable"
     with pytest.raises(Refusal, match="systemctl disable"):
         monitor.run(ERASE)
-    assert (monitor.data / "metrics").exists()
+    assert (monitor.data / "data/metrics").exists()
 
 
 def test_unit_of_another_tool_is_not_removed(monitor):
