@@ -74,6 +74,7 @@ def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, e
         # What two restores leave.
         shell(nodes, number, f"echo 2 >{ETC}/restored")
         shell(nodes, number, "mkdir /data/etcd/member.before-restore-1-20260101-120000")
+        shell(nodes, number, f"cd /data/etcd; ls -d member.* >{ETC}/own-data")
 
     stack = adopt_with_client(project, lost.output("user_passwords")["app"])
 

@@ -56,8 +56,8 @@ def test_uninstall_keeps_the_files_and_directories_of_others(cluster: Cluster) -
 
 def test_uninstall_keeps_and_names_the_copies_of_an_administrator(cluster):
     single = cluster(1).bootstrap()
-    theirs = ["member.before-restore-manual", "member.removed-by-hand"]
-    for name in (*theirs, "member.before-restore-1-20260101-120000"):
+    theirs = ["member.before-restore-manual", "member.removed-20260101-120000", "restore-1"]
+    for name in theirs:
         single.shell(1, f"cp -a /data/etcd/member/snap /data/etcd/{name}")
 
     assert f"other files ({', '.join(theirs)}) were kept" in single.uninstall(1, *ALL).stdout
@@ -106,7 +106,7 @@ def test_uninstall_deletes_the_data_on_a_separate_disk(cluster: Cluster) -> None
     single.bootstrap()
     single.uninstall(1, *ALL)
 
-    assert single.shell(1, "ls -A /data/etcd") == ""
+    assert single.shell(1, "ls -A /data/etcd") == "lost+found"
     assert single.shell(1, "umount /data/etcd && echo unmounted") == "unmounted"
 
 

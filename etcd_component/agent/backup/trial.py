@@ -23,7 +23,7 @@ from etcd_component.shared.backups.storing import Target, not_pruned
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, warn
 from etcd_component.shared.machine.node_services import BACKUP
-from etcd_component.shared.machine.paths import PROGRAM, RUN, Paths
+from etcd_component.shared.machine.paths import PROGRAM
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -55,7 +55,7 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
     `service` is the text of the backup service. Directories must exist. Raises Refusal, OSError.
     """
     doing(f"trying the backup targets ({', '.join(settings.targets)})")
-    work = _work(instance.paths)
+    work = instance.paths.backup_trial
     witness = _file_name(instance.cluster, settings.stack)
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # Writes to a private copy of a directory succeed, but that copy lacks this file.
@@ -118,7 +118,7 @@ ExecStart={PROGRAM} backup-trial --cluster {cluster}
 def run(run: Run) -> None:
     """Command `backup-trial`: the part inside the sandbox."""
     cluster = run.options.cluster
-    work = _work(run.paths)
+    work = run.paths.backup_trial
     request = json.loads((work / "request").read_text(encoding="utf-8"))
     results = {
         name: asdict(_try(target, cluster, request["stack"], request["witness"], work))
@@ -167,7 +167,3 @@ def _try(
 def _file_name(cluster: str, stack: str) -> str:
     """A note without a backup: if it is locked or left behind, a later backup prunes it."""
     return f"{BackupName(int(time.time()), secrets.randbits(62), cluster, stack)}{TESTED}"
-
-
-def _work(paths: Paths) -> Path:
-    return RUN / f"{paths.cluster}.backup-trial"

@@ -23,7 +23,7 @@ from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.backups.manifest import verification
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say
-from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.machine.paths import RUN, Paths
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,6 +36,7 @@ _NAME = "verification"
 _PAUSE = 0.05
 _COPIES = 4
 """A snapshot, its encrypted copy, what is read back, and the restored database."""
+_RESTORED = "restored"
 _DATABASES = 2
 """The restored one, and as much for what etcd writes into it."""
 _LOGS = 3 * 64 * 1024 * 1024
@@ -76,7 +77,7 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
     to `etcdutl snapshot restore`.
     """
     doing("restoring the backup to verify it")
-    programs, work = run.paths.current / "bin", run.paths.backup_work / "restored"
+    programs, work = run.paths.current / "bin", run.paths.backup_work / _RESTORED
     size = snapshot.stat().st_size
     if memory := _in_memory(work, size):
         work = memory
@@ -96,13 +97,22 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
             return _count(etcd, revision, run.waits.start)
 
 
+def remove_leftovers(paths: Paths) -> None:
+    """Delete the database that a killed verification has left in memory."""
+    files.discard(_memory_for(paths.backup_work / _RESTORED))
+
+
+def _memory_for(work: Path) -> Path:
+    return RUN / f"verify{str(work).replace('/', '-')}"
+
+
 def _in_memory(work: Path, size: int) -> Path | None:
     """A directory in memory for a database of that many bytes; None if memory is scarce.
 
     Members would wait for the disk while it writes what is deleted at once. `work` names it, so
     that the next run removes what a killed one has left.
     """
-    scratch = RUN / f"verify{str(work).replace('/', '-')}"
+    scratch = _memory_for(work)
     shutil.rmtree(scratch, ignore_errors=True)
     needed = (_DATABASES * size + _LOGS) >> 20
     is_memory = host.file_system_type(RUN) == "tmpfs"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import sys
 from dataclasses import replace
 from pathlib import Path
@@ -17,10 +18,16 @@ from etcd_component.agent.member.process import failed_join
 from etcd_component.agent.member.units import boot_drop_in, services, unit_names, unit_pin
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
-from etcd_component.agent.runtime import install_program, markers, node_state
+from etcd_component.agent.runtime import (
+    install_program,
+    markers,
+    node_state,
+    own_data,
+    restore_progress,
+)
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import locking, systemd
+from etcd_component.agent.system import locking, mounts, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, use_terms, warn
 from etcd_component.shared.machine.node_services import SERVICES
@@ -81,11 +88,21 @@ def run(run: Run[ClaimOptions]) -> None:
         files.atomic_write(subject.paths.claim, str(claimed))
         _prune(subject, options.prunes)
     # Here, because this step runs whenever the program changes.
+    _bring_up_to_date(subject, options.method)
+    say(f"{options.name}: this machine is claimed")
+
+
+def _bring_up_to_date(subject: Subject, method: str) -> None:
+    """Add what an earlier release has not installed, and delete what it has left."""
     fence.install(subject.paths)
-    package.reconcile_hold(subject.paths, options.method)
+    package.reconcile_hold(subject.paths, method)
     if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
         boot_drop_in.ensure(subject.paths)
-    say(f"{options.name}: this machine is claimed")
+    restore_progress.forget_finished(subject.paths, subject.state)
+    # With a missing or failed disk, the list begins with its first new entry instead.
+    if not (subject.paths.own_data.exists() or mounts.missing(subject.data)):
+        with contextlib.suppress(OSError):
+            own_data.record(subject.paths, subject.real)
 
 
 def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
@@ -126,7 +143,7 @@ def _clear_former(subject: Subject) -> None:
     paths, name, held = subject.paths, subject.options.name, subject.held.name
     doing(f"removing what is left of {held}")
     if subject.holding == MachineUse.REMOVED:
-        copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
+        copy = data_directory.set_aside(Instance.load(paths).data, paths, "removed")
         if copy:
             say(f"{held}: its former data is kept in {copy}")
         systemd.turn_off(paths.unit)

@@ -15,14 +15,13 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.member.checks import next_start
-from etcd_component.agent.runtime import claim_file, disks
+from etcd_component.agent.runtime import claim_file, disks, own_data
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.restore import database_file
-from etcd_component.shared.restore.kept_data import is_own_copy
 from etcd_component.shared.space import disk
 
 if TYPE_CHECKING:
@@ -52,7 +51,7 @@ def database(paths: Paths, state: NodeState) -> Path | None:
         return current
     # An unfinished restore or rejoin has moved the data aside.
     found = data.glob(f"member.before-*/{_DATABASE}")
-    copies = (file for file in found if is_own_copy(file.parents[1].name))
+    copies = (file for file in found if file.parents[1] in own_data.directories(paths, data))
     return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.backup import verify
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide.unit_names import NameUse
 from etcd_component.agent.etcd import leadership
@@ -59,7 +60,6 @@ class _Removal:
 
     options: UninstallOptions
     paths: Paths
-    state: NodeState
     name: str = ""
     """The name of the instance; empty if none is known."""
     data: Path | None = None
@@ -131,9 +131,7 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
         # A run that follows an interruption may no longer find the record, so it must find no data.
         files.atomic_write(paths.claim, str(replace(claimed, data="", real_data="")))
     name = claim_file.held(paths).name
-    removal = _Removal(
-        UninstallOptions(owner=run.options.owner), paths, state, name, data_stay=True
-    )
+    removal = _Removal(UninstallOptions(owner=run.options.owner), paths, name, data_stay=True)
     removal.keep(f"The member and its data stay with {record.unit}.")
     # The former files are in their places.
     files.remove_tree(paths.former)
@@ -156,6 +154,8 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         unit_pin.uninstall(paths)
         fence.uninstall(paths)
         services.remove_all(paths)
+        files.discard(paths.backup_trial)
+        verify.remove_leftovers(paths)
     doing("removing files")
     if removal.data and (missing := mounts.missing_for_data(removal.data)):
         removal.data_stay = True
@@ -207,7 +207,7 @@ def _emptied(removal: _Removal) -> Iterator[Path]:
 def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
     paths = run.paths
     claimed = claim_file.read(paths)
-    removal = _Removal(run.options, paths, state)
+    removal = _Removal(run.options, paths)
     if claimed:
         removal.name = claim_file.held(paths).name
         removal.data = Path(claimed.data) if claimed.data else None
@@ -273,7 +273,7 @@ def _remove_data(removal: _Removal) -> None:
     else:
         if removal.database and not final_snapshot.is_lost(removal.database):
             removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
-        others = data_directory.files_of_others(real, removal.state)
+        others = data_directory.files_of_others(real, removal.paths)
         kept = data_directory.remove(real, removal.paths.made_parent, others)
         removal.data_stay = bool(kept)
         removal.keep(f"Its data in {real} was deleted. {kept}".rstrip())

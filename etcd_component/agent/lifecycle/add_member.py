@@ -45,7 +45,7 @@ def add(
 ) -> None:
     """Make the instance a running member of the cluster that `peer` is in. Raises Refusal."""
     if seen.has_left:
-        copy = data_directory.set_aside(instance.data, instance.paths.unit, "left")
+        copy = data_directory.set_aside(instance.data, instance.paths, "left")
         if copy is not None:
             say(f"{instance.name}: its former data is kept in {copy}")
     client = session.client
@@ -123,7 +123,7 @@ def _set_leftovers_aside(instance: Instance) -> None:
     unit = instance.paths.unit
     if systemd.is_active(unit):
         refuse(f"{instance.name} is running, so its data was not changed")
-    copy = data_directory.set_aside(instance.data, unit, rejoin.LABEL)
+    copy = data_directory.set_aside(instance.data, instance.paths, rejoin.LABEL)
     say(f"{instance.name}: {instance.data}/member was incomplete; it was moved to {copy}")
 
 

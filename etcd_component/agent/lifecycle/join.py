@@ -20,7 +20,7 @@ from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.member.process import failed_join
 from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.restore import steps as restore
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
@@ -80,6 +80,7 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
     if not state.is_past_restore(run.options.restored):
         # It has joined the restored cluster, and must not count as a member of the former one.
         markers.note_restore_done(instance.paths, run.options.restored)
+    restore_progress.forget_finished(instance.paths, state)
 
 
 def _decide(

@@ -203,7 +203,8 @@ def _stop(instance: Instance) -> None:
     doing("stopping etcd")
     shutdown.begin("stop", paths.unit, instance.data)
     systemd.turn_off(paths.unit)
-    markers.note_left(paths, node_state.known_peers(paths))
-    config_file.compose_if_configured(paths)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))
+    # The marker after the owner file, because a repeated run ends when it finds the marker.
+    markers.note_left(paths, node_state.known_peers(paths))
+    config_file.compose_if_configured(paths)

@@ -216,7 +216,7 @@ def set_data_aside(
         turn.confirm()
         # It must stop even if no data is left to move.
         systemd.stop(paths.unit)
-    is_kept = data_directory.set_aside(instance.data, paths.unit, LABEL, copy)
+    is_kept = data_directory.set_aside(instance.data, paths, LABEL, copy)
     moved = f"its data was moved to {copy}, and " if is_kept else ""
     say(f"{instance.name}: {cause}; {moved}it joins again with the data of the others")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import secrets
 import time
@@ -82,7 +83,9 @@ def run(run: Run[PrepareOptions]) -> None:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, state, work)
     except Refusal:
-        files.discard(restore_progress.scratch(instance, number))
+        # A full disk must neither hide the reason nor keep the member stopped.
+        with contextlib.suppress(OSError, Refusal):
+            restore_progress.discard_scratch(instance)
         if options.source == OWN:
             readiness.start(instance)
         raise
@@ -231,7 +234,7 @@ def _restore(
 ) -> None:
     """Have the restored database on the file system of the data. Raises NotRestorable."""
     doing("restoring the backup beside the data")
-    scratch = restore_progress.scratch(instance, number)
+    scratch = restore_progress.reserve_scratch(instance, number)
     files.discard(scratch)
     name, url = instance.name, instance.new_peer_url
     # Another ID than any cluster before: members that still run are ignored, and fenced.
@@ -245,5 +248,4 @@ def _restore(
         *("--bump-revision", str(bump), "--mark-compacted"),
     )
     if not done.ok:
-        files.discard(scratch)
         raise NotRestorable(snapshot_file.complaint(done.err))

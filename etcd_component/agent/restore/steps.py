@@ -68,6 +68,7 @@ def switch(run: Run[SwitchOptions]) -> None:
     instance, number = Instance.load(run.paths), run.options.number
     paths, state = run.paths, node_state.read(run.paths)
     if state.is_past_restore(number):
+        restore_progress.forget_finished(paths, state)
         say(f"{instance.name}: restore {number} was done before")
         return
     prepared = state.prepared_restore
@@ -90,7 +91,7 @@ def switch(run: Run[SwitchOptions]) -> None:
         files.move(restored, instance.real / "member")
     else:
         where = ""  # A run before this one has switched already.
-    files.discard(restore_progress.scratch(instance, number))
+    restore_progress.discard_scratch(instance)
     markers.forget_cluster(paths)
     config_file.write_joined(instance, state)
     data_directory.prepare(instance)
@@ -112,9 +113,9 @@ def switch(run: Run[SwitchOptions]) -> None:
     session = Session.of(run)
     session.choose([instance.client_url])
     alarms.disarm(session, instance.name)
-    markers.note_restore_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
+    markers.note_restore_done(paths, number)
     run.result.serves = prepared.source
     say(f"{instance.name}: serves {prepared.source}, revision {prepared.revision}{where}")
 
@@ -141,7 +142,7 @@ def _keep_patroni_current(
 def _set_aside(run: Run[RestoreOptions], instance: Instance) -> str:
     """Keep the former data under another name. Returns the end of a sentence that says where."""
     label = restore_progress.label(run.options.number)
-    kept = data_directory.set_aside(instance.data, instance.paths.unit, label)
+    kept = data_directory.set_aside(instance.data, instance.paths, label)
     run.result.kept_data = bool(kept)
     return f"; its former data is in {kept}" if kept else ""
 
@@ -152,7 +153,7 @@ def _put_back(instance: Instance, number: int) -> bool:
     Returns whether there is any: a new machine has none, and may then join like one.
     """
     _stop(instance)
-    member, scratch = instance.real / "member", restore_progress.scratch(instance, number)
+    member, scratch = instance.real / "member", restore_progress.reserve_scratch(instance, number)
     # An interrupted switch may have left the restored data in the scratch directory.
     if member.exists() and not (scratch / "member").exists():
         files.make_directory(scratch, files.PRIVATE)
@@ -221,7 +222,7 @@ def give_up(
         files.remove(Path(prepared.uploaded))
     # The record first: without its data, it would say that they are in place.
     markers.forget_prepared_restore(instance.paths)
-    files.discard(restore_progress.scratch(instance, number))
+    restore_progress.discard_scratch(instance)
     markers.note_restore_done(instance.paths, number)
 
 
@@ -231,6 +232,7 @@ def reset(run: Run[RestoreOptions]) -> None:
     paths = instance.paths
     state = node_state.read(run.paths)
     if state.is_past_restore(number):
+        restore_progress.forget_finished(paths, state)
         say(f"{instance.name}: restore {number} was done before")
         return
     _stop(instance)

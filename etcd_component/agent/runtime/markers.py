@@ -59,7 +59,8 @@ def note_peers(paths: Paths, peers: Iterable[Peer]) -> None:
 def note_left(paths: Paths, peers: Iterable[Peer]) -> None:
     """Mark the member as left, until it is uninstalled or joins again through these peers."""
     files.atomic_write(paths.left, _lines(peers))
-    files.remove(paths.membership, paths.known_peers, paths.rejoined, paths.bootstrapping)
+    # Without the membership, a repeated run has nothing to do.
+    files.remove(paths.rejoined, paths.bootstrapping, paths.membership, paths.known_peers)
 
 
 def forget_left(paths: Paths) -> None:
@@ -237,12 +238,19 @@ def forget_prepared_restore(paths: Paths) -> None:
 
 def note_stopped_for_restore(paths: Paths) -> None:
     """Keep the member stopped until the restore is finished or given up."""
-    files.atomic_write(paths.restore_stopped, "")
+    files.atomic_write(paths.restore_stopped, "stopped\n")
 
 
 def note_restore_done(paths: Paths, number: int) -> None:
     """Record that the member has finished or given up this restore."""
+    # This marker names no restore, so after the number it would pass for that of the next one.
+    files.remove(paths.restore_stopped)
     files.atomic_write(paths.restored, f"{number}\n")
+    files.remove(paths.restore_prepared)
+
+
+def forget_restore_steps(paths: Paths) -> None:
+    """Undo `note_prepared_restore` and `note_stopped_for_restore`."""
     files.remove(paths.restore_prepared, paths.restore_stopped)
 
 

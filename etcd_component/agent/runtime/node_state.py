@@ -22,6 +22,7 @@ from etcd_component.agent.decide.node_state import (
     Seen,
 )
 from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
+from etcd_component.agent.system import systemd
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
 from etcd_component.shared.members.peer import Peer, parse_peers
@@ -40,10 +41,13 @@ def read(paths: Paths) -> NodeState:
     membership, is_in_use = files.read_text(paths.membership), paths.guard.exists()
     former_version, former_configuration = _before_version_change(paths)
     rejoin_begun = _rejoin_begun(paths)
-    # Read these two before the number: a restore that ends writes it first, and deletes them after.
     prepared = _decoded(paths.restore_prepared, lambda values: Prepared(**values))
     is_stopped = paths.restore_stopped.exists()
     restore_done = _number(paths.restored)
+    has_prepared = prepared.number > restore_done if prepared else paths.restore_prepared.exists()
+    if is_stopped and restore_done and not has_prepared:
+        is_stopped = not _has_outlived_restore(paths, membership)
+    former_stack = _decoded(paths.former_stack, dict)
     is_adopted, adoption = paths.adoption.exists(), _decoded(paths.adoption, _adoption)
     return NodeState(
         has_membership=files.has_content(paths.membership),
@@ -78,8 +82,8 @@ def read(paths: Paths) -> NodeState:
         rejoin_begun=rejoin_begun,
         is_rejoining=rejoin_begun is not None and not _is_member(paths, membership),
         restore_done=restore_done,
-        has_prepared_restore=paths.restore_prepared.exists(),
-        prepared_restore=prepared,
+        has_prepared_restore=has_prepared,
+        prepared_restore=prepared if has_prepared else None,
         restore_request=_restore_request(paths),
         is_stopped_for_restore=is_stopped,
         replaced=_decoded(paths.fenced, lambda values: _replaced(values, restore_done)),
@@ -88,8 +92,8 @@ def read(paths: Paths) -> NodeState:
         adoption_record=adoption,
         adoption_fault=_adoption_fault(paths) if is_adopted and adoption is None else "",
         accepts_any_peer_name=paths.any_peer_name.exists(),
-        is_taken_over=paths.former_stack.exists(),
-        former_stack=_decoded(paths.former_stack, dict),
+        is_taken_over=_is_taken_over(paths, former_stack),
+        former_stack=former_stack,
         superseded=tuple(files.read_text(paths.superseded).split()),
     )
 
@@ -134,6 +138,25 @@ def _is_member(paths: Paths, membership: str) -> bool:
     """
     data = value_in(files.read_text(paths.configuration), "data-dir")
     return membership.startswith(JOINED) and holds_member(Path(data))
+
+
+def _has_outlived_restore(paths: Paths, membership: str) -> bool:
+    """Releases up to 0.7 wrote an empty `restore-stopped`, and a kill could leave it behind.
+
+    A member that a restore keeps stopped is disabled, and has not been reset.
+    """
+    if files.has_content(paths.restore_stopped):
+        return False
+    return not membership or systemd.show(paths.unit).enabled
+
+
+def _is_taken_over(paths: Paths, former_stack: dict[str, str] | None) -> bool:
+    """A kill can leave the record while the former stack has the claim, still or again."""
+    if former_stack is None:
+        return paths.former_stack.exists()
+    # The first line names the owner.
+    former_owner = str(former_stack.get(paths.claim.name)).partition("\n")[0]
+    return former_owner != files.read_text(paths.claim).partition("\n")[0]
 
 
 def _number(path: Path) -> int:
@@ -182,7 +205,8 @@ def _before_version_change(paths: Paths) -> tuple[str, str]:
 
 def _rejoin_begun(paths: Paths) -> BegunRejoin | None:
     number, _, copy = files.read_text(paths.rejoin_begun).strip().partition(" ")
-    return BegunRejoin(int(number), copy) if number.isdecimal() and copy else None
+    is_open = number.isdecimal() and int(number) > _number(paths.rejoined)
+    return BegunRejoin(int(number), copy) if is_open and copy else None
 
 
 def _restore_request(paths: Paths) -> RestoreRequest | None:

@@ -1,10 +1,14 @@
-"""Where a restore keeps the restored and the former data on a node."""
+"""What a restore keeps on a node: the restored data, the former data and its markers."""
 
 from __future__ import annotations
 
+import os
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.runtime import markers, own_data
+from etcd_component.shared.io import files
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.restore.kept_data import replaced_by_restore
 
 if TYPE_CHECKING:
@@ -12,21 +16,42 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.shared.machine.paths import Paths
 
 
 def scratch(instance: Instance, number: int) -> Path:
-    """Where the restored database waits, on the file system of the data."""
-    return instance.real / f"restore-{number}"
+    """Where the restored database waits, on the file system of the data.
 
-
-def is_scratch(name: str, state: NodeState) -> bool:
-    """Whether this is the name of a `scratch` directory.
-
-    A long number is rather the date of somebody's copy, unless this node has prepared that restore.
+    The path is either unused or the agent's own, because it avoids the directories of others.
     """
-    request = state.restore_request
-    is_prepared = request is not None and name == f"restore-{request.number}"
-    return is_prepared or bool(re.fullmatch("restore-[1-9][0-9]{0,2}", name))
+    for path in own_data.directories(instance.paths, instance.real):
+        if re.fullmatch(f"restore-{number}_*", path.name):
+            return path
+    path = instance.real / f"restore-{number}"
+    while os.path.lexists(path):
+        path = path.with_name(f"{path.name}_")
+    return path
+
+
+def reserve_scratch(instance: Instance, number: int) -> Path:
+    """Return `scratch`, and record it as the agent's before it is made. Raises Refusal."""
+    path = scratch(instance, number)
+    own_data.record(instance.paths, instance.real, path)
+    return path
+
+
+def discard_scratch(instance: Instance) -> None:
+    """Delete the `scratch` of every restore, and free its name for others. Raises Refusal."""
+    for path in own_data.directories(instance.paths, instance.real):
+        if path.name.startswith("restore-"):
+            files.discard(path)
+    own_data.record(instance.paths, instance.real)
+
+
+def forget_finished(paths: Paths, state: NodeState) -> None:
+    """Delete the markers that a kill at the end of a restore has left."""
+    if Operation.RESTORE not in state.under_way:
+        markers.forget_restore_steps(paths)
 
 
 def label(number: int) -> str:
@@ -36,5 +61,6 @@ def label(number: int) -> str:
 
 def former_data(instance: Instance, numbers: range) -> list[Path]:
     """The data that the restores of these numbers have replaced."""
-    found = ((replaced_by_restore(path.name), path) for path in instance.real.iterdir())
+    own = own_data.directories(instance.paths, instance.real)
+    found = ((replaced_by_restore(path.name), path) for path in own)
     return sorted(path for number, path in found if number is not None and number in numbers)

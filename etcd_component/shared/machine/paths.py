@@ -87,6 +87,8 @@ class Paths:
     """The instance and the stack that this machine belongs to."""
     made_parent = _Kept("found-parent")
     """The nearest parent of the data directory that existed before the installation."""
+    own_data = _Kept("own-data")
+    """The names of the directories that the agent has made in the data directory; one a line."""
     backup_settings = _Kept("backup.json")
     """The schedule and the targets of backups, with passwords and keys."""
     defrag_settings = _Kept("defrag.json")
@@ -189,6 +191,11 @@ class Paths:
     def backup_work(self) -> Path:
         """The directory where backups are prepared and verified."""
         return self.snapshots / "backup"
+
+    @property
+    def backup_trial(self) -> Path:
+        """The directory with the settings of targets that are being tried."""
+        return RUN / f"{self.cluster}.backup-trial"
 
     @property
     def backup_record(self) -> Path:

@@ -18,8 +18,8 @@ def is_kept_name(text: str) -> bool:
     return bool(re.fullmatch(_NAME, text))
 
 
-def is_own_copy(name: str) -> bool:
-    """Whether the agent has made the copy of this name, and so may rename or delete it."""
+def is_named_like_ours(name: str) -> bool:
+    """Whether the agent gives such a name to a copy."""
     return bool(_OWN_NAME.fullmatch(name))
 
 

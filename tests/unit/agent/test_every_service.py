@@ -8,7 +8,6 @@ import pytest
 from etcd_component.agent.backup import trial
 from etcd_component.agent.commands import COMMANDS
 from etcd_component.agent.member.units import services
-from etcd_component.agent.runtime import markers
 from etcd_component.render.services import due, renderer
 from etcd_component.shared.machine import node_services, paths
 from etcd_component.shared.machine.node_services import SERVICES, NodeService
@@ -110,7 +109,7 @@ def test_units_of_somebody_else_are_neither_replaced_nor_removed(node, service):
 @rows(lambda row: row.kept)
 def test_an_unfinished_adoption_leaves_it_to_the_former_stack(node, service):
     node.run(*call(service))
-    markers.begin_takeover(node.paths)
+    node.paths.former_stack.write_text("{}")
     node.changes_nothing(*call(service, "delete"))
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice import codes
 from etcd_component.agent.member.data import data_owner
-from etcd_component.agent.runtime import claim_file, markers, restore_progress
+from etcd_component.agent.runtime import claim_file, markers, own_data, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
@@ -86,11 +86,12 @@ def finish(paths: Paths, state: NodeState) -> None:
     """
     if not state.is_taken_over:
         return
-    for path in sorted(Instance.load(paths).real.iterdir()):
-        if restore_progress.is_scratch(path.name, state):
-            files.discard(path)
-        elif number := replaced_by_restore(path.name):
+    instance = Instance.load(paths)
+    restore_progress.discard_scratch(instance)
+    for path in own_data.directories(paths, instance.real):
+        if number := replaced_by_restore(path.name):
             name = path.name.replace(restore_progress.label(number), restore_progress.label(0))
+            own_data.record(paths, instance.real, path.with_name(name))
             files.move(path, path.with_name(name))
     markers.forget_restores(paths)
     markers.end_takeover(paths)

@@ -14,7 +14,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.claiming import another_directory
 from etcd_component.agent.member.data import data_owner
-from etcd_component.agent.runtime import claim_file, node_state, restore_progress
+from etcd_component.agent.runtime import claim_file, node_state, own_data
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, systemd
@@ -24,18 +24,20 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.service import SERVICE_USER
-from etcd_component.shared.restore.kept_data import KEPT_LABELS, is_own_copy
+from etcd_component.shared.restore.kept_data import KEPT_LABELS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.shared.machine.paths import Paths
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
     "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
 )
-_NOT_DATA = ("lost+found", OWNER_FILE)
+LOST_AND_FOUND = "lost+found"
+"""It belongs to the file system, and may hold the recovered files of anybody."""
+_NOT_DATA = (LOST_AND_FOUND, OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 _OF_A_MEMBER = ("member", f"{OWNER_FILE}.new", *_NOT_DATA)
 _ELSEWHERE = another_directory()
@@ -72,16 +74,10 @@ def foreign_content(real: Path) -> list[str]:
     return [name for name in names if name not in _NOT_DATA and not name.startswith(_KEPT)]
 
 
-def files_of_others(real: Path, found: NodeState) -> list[str]:
+def files_of_others(real: Path, paths: Paths) -> list[str]:
     """The names beside a member's data that neither etcd nor etcd-node made. Raises OSError."""
-    names = (path.name for path in real.iterdir())
-    return sorted(
-        name
-        for name in names
-        if not (
-            name in _OF_A_MEMBER or is_own_copy(name) or restore_progress.is_scratch(name, found)
-        )
-    )
+    own = {*_OF_A_MEMBER, *(path.name for path in own_data.directories(paths, real))}
+    return sorted(path.name for path in real.iterdir() if path.name not in own)
 
 
 def is_unused(real: Path) -> bool:
@@ -123,7 +119,7 @@ def require_movable(data: Path) -> None:
             )
 
 
-def set_aside(data: Path, unit: str, label: str, copy: Path | None = None) -> Path | None:
+def set_aside(data: Path, paths: Paths, label: str, copy: Path | None = None) -> Path | None:
     """Stop the unit and move its data to a copy. Returns the path of the copy.
 
     None if there is no data. Raises Refusal if the unit does not stop.
@@ -132,8 +128,9 @@ def set_aside(data: Path, unit: str, label: str, copy: Path | None = None) -> Pa
         return None
     require_movable(data)
     # A running etcd would keep writing to the renamed directory.
-    systemd.stop(unit)
+    systemd.stop(paths.unit)
     copy = copy or kept_copy(data, label)
+    own_data.record(paths, data, copy)
     files.move(data / "member", copy)
     return copy
 
@@ -196,7 +193,7 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
     """
     descriptor = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real, spared)
+        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real, [*spared, LOST_AND_FOUND])
     finally:
         os.close(descriptor)
     files.synchronize(real)

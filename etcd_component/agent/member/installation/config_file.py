@@ -6,6 +6,7 @@ etcd reads the second part only when it starts without data.
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
@@ -89,10 +90,11 @@ def require_peer_names(paths: Paths, state: NodeState) -> None:
     """Add that check for the next start, once all members have been adopted. Raises Refusal."""
     if not state.accepts_any_peer_name:
         return
-    was_composed = is_composed(paths, state)
+    if is_composed(paths, state):
+        final = composition(paths, replace(state, accepts_any_peer_name=False))
+        files.atomic_write(paths.configuration, final)
+    # The marker last: without it, the next run would take the former file for an edit by hand.
     markers.require_peer_names(paths)
-    if was_composed:
-        compose(paths)
 
 
 def write_joining(paths: Paths, state: str, members: str, token: str) -> None:

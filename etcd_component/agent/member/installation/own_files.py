@@ -49,6 +49,7 @@ def remove_configuration(paths: Paths) -> None:
     for path in (*pki_directories(paths), paths.pki):
         files.remove_tree(path)
     files.remove(*paths.member_files, *drift.all_notes(paths), paths.made_parent, paths.staged_unit)
+    files.remove(paths.own_data)
 
 
 def remove_uploads(name: str, address: str) -> None:

@@ -78,7 +78,7 @@ def discard(instance: Instance) -> None:
     systemd.stop(paths.unit)
     # The identity first: if this run is interrupted after it, the next run is not refused.
     markers.forget_identity(paths)
-    copy = data_directory.set_aside(instance.data, paths.unit, LABEL)
+    copy = data_directory.set_aside(instance.data, paths, LABEL)
     markers.forget_attempt(paths)
     config_file.compose_if_configured(paths)
     kept = f"; its data is kept in {copy}" if copy else ""

@@ -13,7 +13,6 @@ from etcd_component.agent.backup import trial
 from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.member.units import services
-from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.agent.system import mounts, packages, process, systemd
@@ -56,7 +55,6 @@ def trials(machine, tmp_path, monkeypatch):
     monkeypatch.setattr(systemd, "systemctl", systemctl)
     monkeypatch.setattr(paths, "UNITS", tmp_path)
     monkeypatch.setattr(trial, "RUNTIME_UNITS", tmp_path)
-    monkeypatch.setattr(trial, "RUN", tmp_path / "run")
     monkeypatch.setattr(monitor, "REAL_DATA", tmp_path / "real-data")
     monkeypatch.setattr(backup_directory, "UNUSABLE", {f"{tmp_path}/home": "which is hidden"})
     return started
@@ -261,7 +259,7 @@ def test_another_stack_does_not_prune_before_its_trial(machine, tmp_path):
 def test_an_adoption_that_is_given_up_leaves_the_former_stack_its_backups(machine, tmp_path):
     machine.configure()
     configure(settings_for(tmp_path / "backups"))
-    markers.begin_takeover(machine.paths)
+    machine.paths.former_stack.write_text("{}")
     configure("", remove=True)
     assert machine.paths.backup_settings.exists()
     assert (tmp_path / "etcd_backup.timer").exists()

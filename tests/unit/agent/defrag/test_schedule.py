@@ -2,7 +2,6 @@
 
 import pytest
 
-from etcd_component.agent.runtime import markers
 from etcd_component.model import Defrag
 from etcd_component.render.defrag import settings
 from etcd_component.shared.machine import paths
@@ -39,7 +38,7 @@ def test_a_service_of_somebody_else_is_neither_replaced_nor_removed(joined):
 
 def test_an_adoption_that_is_given_up_leaves_the_former_stack_its_timer(joined):
     joined.run("defrag-config", SETTINGS)
-    markers.begin_takeover(joined.paths)
+    joined.paths.former_stack.write_text("{}")
     joined.changes_nothing("defrag-config --remove")
 
 

@@ -34,6 +34,13 @@ def test_incomplete_claim_is_not_written(system, option):
     system.refuses(re.sub(rf"{option} \S+", "", claim(system)), "`claim` needs --owner")
 
 
+def test_a_claim_deletes_a_stale_marker_and_begins_the_list_of_own_data(joined):
+    markers.note_restore_done(joined.paths, 1)
+    joined.paths.restore_stopped.touch()
+    joined.run(claim(joined))
+    assert (joined.paths.restore_stopped.exists(), joined.paths.own_data.exists()) == (False, True)
+
+
 def test_preflight_command_fails_with_a_finding(system):
     system.ports[2379] = "`nginx`"
     system.refuses(f"preflight --data {system.data}", "port 2379 is in use by `nginx`")

@@ -115,8 +115,12 @@ def test_files_of_others_in_the_data_directory_stay(node, capsys):
     for name in ("mine.db", "member.bak/db", "restore-2/db", "member.left-20260101-000000/db"):
         node.write(node.root / "data" / name, "keys")
     run("uninstall --remove-data")
-    assert {path.name for path in (node.root / "data").iterdir()} == {"member.bak", "mine.db"}
-    assert "other files (member.bak, mine.db) were kept" in capsys.readouterr().out
+    assert {path.name for path in (node.root / "data").iterdir()} == {
+        "member.bak",
+        "mine.db",
+        "restore-2",
+    }
+    assert "other files (member.bak, mine.db, restore-2) were kept" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
@@ -254,7 +258,7 @@ def test_member_that_a_refused_destroy_has_unguarded_goes_only_with_its_cluster(
         lambda node: markers.note_left(node.paths, []),
         lambda node: node.configure("initial-cluster-state: new\n"),
         lambda node: markers.note_adoption(node.paths, NodeAdoption("ab", unit="former.service")),
-        lambda node: markers.begin_takeover(node.paths),
+        lambda node: node.paths.former_stack.write_text("{}"),
     ],
     ids=["left", "never joined", "handed back", "given back"],
 )

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.backup import verify
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.units import unit_names, unit_pin
@@ -79,7 +80,7 @@ def test_data_of_a_running_member_is_not_set_aside(member: Machine, active: str)
     member.failing_command = "stop"
     member.unit = dataclasses.replace(member.unit, active=active, main_pid=PID if active else 0)
     with pytest.raises(Refusal, match=r"could not be stopped|does not report"):
-        data_directory.set_aside(Path(member.root / "data"), "etcd.service", "left")
+        data_directory.set_aside(Path(member.root / "data"), member.paths, "left")
     assert (member.root / "data/member/wal/0.wal").exists()
 
 
@@ -204,6 +205,8 @@ def test_files_whose_names_only_resemble_ours_are_kept(joined):
         home / f"etcd-3.6.16-{label}-1-repair-2-restore-3.tar.gz",
         home / f".etcd-node/{label}-restore-1.db",
         own.snapshots / "before-adoption.db.part",
+        own.backup_trial / "request",
+        verify._memory_for(own.backup_work / "restored") / "db",
         own.etc / "pki-0123456789abcdef/server.key",
     ]
     theirs = [

@@ -117,7 +117,7 @@ RESETS = [f"start {PRIVATE}", "set password", f"stop {PRIVATE}"]
 @pytest.fixture
 def lost(etcd):
     """etcd-1 is being adopted from a stack that was lost with root's password."""
-    markers.begin_takeover(etcd.paths)
+    etcd.paths.former_stack.write_text("{}")
     etcd.password = "lost"
     return etcd
 

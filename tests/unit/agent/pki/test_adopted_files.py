@@ -168,7 +168,7 @@ def test_only_one_cluster_of_a_machine_provides_the_files(machine: Machine) -> N
 def test_files_of_the_former_stack_stay_if_a_takeover_is_given_up(machine):
     install(CA.issue_client())
     provide()
-    markers.begin_takeover(machine.paths)
+    machine.paths.former_stack.write_text("{}")
     provide(remove=True)
     assert sorted(shared()) == sorted(pigsty_paths.NAMES)
 

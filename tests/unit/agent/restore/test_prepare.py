@@ -10,7 +10,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.restore import former_cluster, prepare, steps
-from etcd_component.agent.runtime import markers
+from etcd_component.agent.runtime import markers, own_data
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PrepareOptions
@@ -141,6 +141,7 @@ def node(joined, etcd, programs, monkeypatch):
     monkeypatch.setattr(prepare, "run_program", etcdutl)
     (joined.home / "upload").write_bytes(databases.snapshot())
     databases.write_member(joined.data / KEPT)
+    own_data.record(joined.paths, joined.data)
     etcd.answer("auth/authenticate", {"token": "token"})
     etcd.answer("auth/user/changepw", {})
     return joined
@@ -151,6 +152,11 @@ def test_a_sound_source_is_prepared_while_the_member_serves(node, etcd, source):
     node.run(f"{PREPARE} {source}", SECRETS)
     assert (etcd.state.prepared_restore.revision, etcd.changes) == (7, [])
     assert json.loads((node.data / "restore-1/old-keys.json").read_text()) == {"/pg/leader": "db0"}
+
+
+def test_a_refused_restore_leaves_the_directory_of_another(node):
+    node.write(node.data / "restore-1/notes", "theirs")
+    node.refuses(FROM_FILE, "not the JSON that is expected", SECRETS[:-1])
 
 
 def test_data_that_cannot_be_scanned_is_refused_while_the_member_serves(node, etcd, monkeypatch):

@@ -97,10 +97,11 @@ def test_replaced_link_is_flushed(machine: Machine, operations: list[str]) -> No
 
 def test_moved_data_are_flushed(machine: Machine, operations: list[str]) -> None:
     machine.have_data()
+    machine.configure()
     data_directory.set_aside(
-        machine.root / "data", "etcd.service", "left", machine.root / "data/copy"
+        machine.root / "data", machine.paths, "left", machine.root / "data/copy"
     )
-    assert operations == ["switch data/copy", "sync data"]
+    assert operations[-3:] == ["sync etc/etcd/etcd", "switch data/copy", "sync data"]
 
 
 def test_owner_file_is_flushed_before_it_is_renamed(

@@ -250,7 +250,7 @@ def test_data_with_a_mounted_wal_is_not_moved_aside(instance, table):
     (instance.real / "member/wal").mkdir(parents=True)
     table.append(mount(instance.real / "member/wal"))
     with pytest.raises(Refusal, match="because a disk is mounted at"):
-        data_directory.set_aside(instance.data, "etcd.service", "left")
+        data_directory.set_aside(instance.data, instance.paths, "left")
 
 
 def test_a_restore_with_a_mounted_wal_is_refused_before_any_member_stops(

@@ -67,7 +67,7 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
         "member.before-restore-12-20260202-120000-7",
     ):
         machine.write(data / name / "db", name)
-    machine.write(data / "restore-4/member/db", "prepared")
+    machine.write(data / "restore-4/root/server.key", "prepared")
     stack_takeover.take_over(paths, node_state.read(paths), claim(NEW), NodeOptions())
     assert node_state.read(paths).is_past_restore(3)
 

@@ -75,31 +75,33 @@ def test_unreadable_data_directory_raises_an_error(
         data_directory.foreign_content(tmp_path)
 
 
-def test_data_are_moved_to_a_copy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_data_are_moved_to_a_copy(machine, tmp_path, monkeypatch) -> None:
+    machine.configure()
     monkeypatch.setattr(systemd, "systemctl", lambda *_: True)
     (tmp_path / "member/wal").mkdir(parents=True)
-    first = data_directory.set_aside(tmp_path, "no-such.service", "left")
+    first = data_directory.set_aside(tmp_path, machine.paths, "left")
     assert first is not None
     assert first.name.startswith("member.left-")
     assert (first / "wal").is_dir()
-    assert data_directory.set_aside(tmp_path, "no-such.service", "left") is None
+    assert data_directory.set_aside(tmp_path, machine.paths, "left") is None
     (tmp_path / "member").mkdir()
-    second = data_directory.set_aside(tmp_path, "no-such.service", "left", first.with_name("x"))
+    second = data_directory.set_aside(tmp_path, machine.paths, "left", first.with_name("x"))
     assert second == tmp_path / "x"
 
 
 def test_data_are_not_moved_if_the_unit_cannot_be_stopped(
     machine: Machine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    machine.configure()
     machine.have_data()
     machine.unit = replace(machine.unit, main_pid=7)
     monkeypatch.setattr(systemd, "systemctl", lambda *arguments: False)
     with pytest.raises(Refusal, match=r"etcd\.service could not be stopped.* Its data was not"):
-        data_directory.set_aside(machine.root / "data", "etcd.service", "left")
+        data_directory.set_aside(machine.root / "data", machine.paths, "left")
     assert data_directory.state(machine.root / "data") == "whole"
     # A unit without a process counts as stopped.
     machine.unit = replace(machine.unit, main_pid=0)
-    assert data_directory.set_aside(machine.root / "data", "etcd.service", "left") is not None
+    assert data_directory.set_aside(machine.root / "data", machine.paths, "left") is not None
 
 
 def test_removing_data_deletes_the_directories_created_for_them(tmp_path: Path) -> None:
