@@ -14,7 +14,7 @@ from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
-from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.io.output import doing, refuse, warn
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -88,9 +88,11 @@ def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
 def _refuse_older(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
     """Members without a quorum answer on their peer ports only."""
     name, own = instance.name, client.history(instance.peer_url, seconds=_SECONDS).revision
+    silent = []
     for peer in peers:
         revision = client.history(peer.url, seconds=_SECONDS).revision
         if revision is None:
+            silent.append(peer.name)
             continue
         if own is None:
             refuse(
@@ -103,3 +105,5 @@ def _refuse_older(instance: Instance, client: EtcdClient, peers: list[Peer]) -> 
                 f"{peer.name} has newer data than {name} (revision {revision}, not {own}); no"
                 f" changes were made. Restore from: {peer.name}"
             )
+    if silent:
+        warn(f"{', '.join(silent)} did not answer, and may have newer data than {name}")

@@ -42,7 +42,7 @@ def stored_members(data: Path) -> tuple[Member, ...]:
         return ()
 
 
-class Comparison(NamedTuple):
+class SplitCheck(NamedTuple):
     """What the answers of the peers show."""
 
     sides: tuple[Side, ...]
@@ -61,7 +61,7 @@ class Comparison(NamedTuple):
         )
 
 
-def compare(instance: Instance, declared: str = "") -> Comparison:
+def compare(instance: Instance, declared: str = "") -> SplitCheck:
     """Ask the peers. `declared` is the option --peers."""
     found = _compare_once(instance, declared)
     if not found.sides:
@@ -80,7 +80,7 @@ def look(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple
     return found.sides
 
 
-def _compare_once(instance: Instance, declared: str) -> Comparison:
+def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     state, own = node_state.read(instance.paths), Peer(instance.name, instance.peer_url)
     named = parse_peers(declared)
     by_url = {peer.url: peer for peer in (*record.peers(instance), *named, own)}
@@ -113,7 +113,7 @@ def _compare_once(instance: Instance, declared: str) -> Comparison:
     compared = [*{each.name: each for each in relevant}.values()]
     heard = {own.name, *(_named(each).name for each in accounts)}
     silent = {peer.name for peer in by_url.values() if peer not in answers} - heard
-    return Comparison(sides.find(compared), tuple(sorted(silent & _members(instance, compared))))
+    return SplitCheck(sides.find(compared), tuple(sorted(silent & _members(instance, compared))))
 
 
 def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:

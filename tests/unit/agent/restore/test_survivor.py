@@ -97,6 +97,12 @@ def test_data_is_not_copied_if_revisions_cannot_be_compared(
     assert copy(instance, Members(), tmp_path, monkeypatch) == "data"
 
 
+@pytest.mark.parametrize("others", [{}, {"other": 7}])
+def test_a_peer_that_was_not_compared_is_named(instance, tmp_path, monkeypatch, capsys, others):
+    copy(instance, Members(own=7, **others), tmp_path, monkeypatch)
+    assert ("etcd-2 did not answer" in capsys.readouterr().out) == (not others)
+
+
 def electing(answering, *, voters=3, learners=0):
     """Members of which the first `answering` run. They have a leader from the tenth question on."""
     listed = tuple(
