@@ -14,6 +14,13 @@ _CONTENT = re.compile(rf"(?:(?<![^\s\[{{,:])(?:{_QUOTED})|[^\s#]|(?<=\S)#|\s)*")
 """A line without its comment."""
 _ENTRY = re.compile(rf"({_QUOTED}|[\w.-]+)\s*:(?:\s+(.*))?")
 _TOKEN = re.compile(rf"{_QUOTED}|[\[\]{{}},:]|(?:[^\s\[\]{{}},:]|:(?=\S)| +(?=[^\s\[\]{{}},]))+")
+_WORDS = {
+    spelling: value
+    for value, words in (("", "null ~"), ("true", "true yes on"), ("false", "false no off"))
+    for word in words.split()
+    for spelling in (word, word.title(), word.upper())
+}
+"""etcd reads YAML 1.1, which has these spellings."""
 
 
 def parse(text: str) -> dict[str, Any]:
@@ -120,4 +127,4 @@ def _scalar(text: str) -> str:
         return str(json.loads(text)) if text[0] == '"' else text[1:-1].replace("''", "'")
     if text[0] in "&*!|>\"'":
         raise ValueError
-    return {"null": "", "~": "", "yes": "true", "no": "false"}.get(text, text)
+    return _WORDS.get(text, text)

@@ -74,3 +74,8 @@ def test_the_settings_are_those_that_pyyaml_finds(text):
 def test_anything_else_is_refused_by_its_line(text, line):
     with pytest.raises(ValueError, match=f"^line {line} is not plain YAML$"):
         simple_yaml.parse(text)
+
+
+def test_a_switch_in_etcds_file_has_several_spellings():
+    found = simple_yaml.parse("a: on\nb: Yes\nc: OFF\nd: Null\ne: 'on'\n")
+    assert found == {"a": "true", "b": "true", "c": "false", "d": "", "e": "on"}
