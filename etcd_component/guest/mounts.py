@@ -34,17 +34,21 @@ def _unescaped(word: str) -> str:
 
 def differing(process: Process | None, paths: Iterable[Path | str]) -> list[str]:
     """Return the paths at which a process finds another text than this machine has."""
+    views = {str(path): seen_by(process, Path(path)) for path in paths if path}
+    return [
+        path for path, view in views.items() if view != Path(path) and _text(view) != _text(path)
+    ]
+
+
+def seen_by(process: Process | None, path: Path) -> Path:
+    """Return a way to the file that a process finds at a path."""
     with contextlib.suppress(OSError):
         if process and not Path(f"/proc/{process.pid}/ns/mnt").samefile("/proc/self/ns/mnt"):
             root = f"/proc/{process.pid}/root"
-            return [str(path) for path in paths if path and _seen(root, path) != _text(path)]
-    return []
-
-
-def _seen(root: str, path: Path | str) -> str:
-    """An absolute link below `root` would lead back to this machine's file."""
-    is_link = Path(f"{root}{path}").is_symlink()
-    return _text(f"{root}{os.path.realpath(path) if is_link else path}")
+            # An absolute link below `root` would lead back to this machine's file.
+            is_link = Path(f"{root}{path}").is_symlink()
+            return Path(f"{root}{os.path.realpath(path) if is_link else path}")
+    return path
 
 
 def _text(path: Path | str) -> str:

@@ -17,7 +17,15 @@ import subprocess
 import time
 from pathlib import Path
 
-from etcd_component.guest import accounts, configuration, file_events, memory, processes, systemd
+from etcd_component.guest import (
+    accounts,
+    configuration,
+    file_events,
+    memory,
+    mounts,
+    processes,
+    systemd,
+)
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.processes import Process
 from etcd_component.shared.io import files
@@ -115,7 +123,8 @@ def _steps(found: ProgramConfiguration) -> list[Path]:
     pid = accounts.read_as(found.installation.account, data / "postmaster.pid").partition("\n")[0]
     is_up = pid.isdigit() and processes.find(int(pid))
     of_postgres = (data / "postmaster.pid", data / "postgresql.auto.conf") if is_up else ()
-    return [max(found.texts), *(path for path in of_postgres if path.exists())]
+    own = mounts.seen_by(found.installation.process, max(found.texts))
+    return [own, *(path for path in of_postgres if path.exists())]
 
 
 def _seconds(found: ProgramConfiguration) -> float:
