@@ -92,8 +92,17 @@ def older_patroni() -> Path:
 
     Raises LabError when it cannot be fetched.
     """
-    key = hashlib.sha256(_OLDER_PATRONI.encode()).hexdigest()[:12]
-    return cache.cached(f"patroni-{key}", lambda target: _install_patroni(target, _OLDER_PATRONI))
+    return _cached_patroni(_OLDER_PATRONI)
+
+
+def locked_patroni() -> Path:
+    """Return a directory with the lab's Patroni and what it depends on. Raises LabError."""
+    return _cached_patroni(_locked())
+
+
+def _cached_patroni(locked: str) -> Path:
+    key = hashlib.sha256(locked.encode()).hexdigest()[:12]
+    return cache.cached(f"patroni-{key}", lambda target: _install_patroni(target, locked))
 
 
 def _locked() -> str:

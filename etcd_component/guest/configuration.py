@@ -6,7 +6,7 @@ import contextlib
 import functools
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -80,6 +80,15 @@ class ProgramConfiguration(NamedTuple):
         return prefix(self.values) if self.is_patroni else str(self.values.get("trigger-key") or "")
 
     @property
+    def older_login(self) -> tuple[str, str]:
+        """The login in Patroni before 4.1.6, which ignores its variables if empty or set alone."""
+        of_login = {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"} & self.layers.keys()
+        if any(name.startswith("PATRONI_ETCD3_") for name in self.layers.keys() - of_login):
+            of_login = {name for name in of_login if not self.installation.environment[name]}
+        values = _combined(layer for name, layer in self.layers.items() if name not in of_login)
+        return access.of_section(etcd_section(self.installation.kind, values)).login
+
+    @property
     def uses_proxies(self) -> bool:
         """Whether Patroni takes its endpoints for proxies."""
         etcd = section(self.values, ETCD3)
@@ -148,7 +157,7 @@ def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramC
     else:
         layers = {str(path): yaml_load.load(texts[path], path) for path in sorted(texts)}
         layers.update(patroni_variables.layers(environment))
-    values: dict[str, Any] = layers.get(_WHOLE) or functools.reduce(_merged, layers.values(), {})
+    values = layers.get(_WHOLE) or _combined(layers.values())
     try:
         found = access.of_section(etcd_section(installation.kind, values))
     except ValueError:
@@ -168,6 +177,10 @@ def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:
     if kind == PATRONI:
         return section(values, ETCD3)
     return {name: values[key] for key, name in vip_settings.IN_PATRONI.items() if key in values}
+
+
+def _combined(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+    return functools.reduce(_merged, layers, {})
 
 
 def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:

@@ -96,7 +96,7 @@ def leads_to_us(
     if etcd_login.answers_without_tls(others):
         return False
     if theirs := etcd_login.cluster_ids(account, others):
-        with _requested(request) as ours:
+        with requested(request) as ours:
             if own := etcd_login.cluster_ids(accounts.own(), ours):
                 return theirs <= own
     return True if {*access.endpoints} & {*request.endpoints} else None
@@ -135,13 +135,18 @@ def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
 
 
 def _has_key(request: DeliveryRequest, key: str) -> bool:
-    with contextlib.suppress(errors.ApiError), _requested(request) as ours:
-        return etcd_login.read(accounts.own(), ours, [key]) != [None]
-    return False
+    return value_of(request, key) is not None
+
+
+def value_of(request: DeliveryRequest, key: str) -> str | None:
+    """Return the value of a key in our cluster; None if it is missing or cannot be read."""
+    with contextlib.suppress(errors.ApiError), requested(request) as ours:
+        return etcd_login.read(accounts.own(), ours, [key])[0]
+    return None
 
 
 @contextlib.contextmanager
-def _requested(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
+def requested(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
     """Yield the access of the request, with its files only in memory."""
     with contextlib.ExitStack() as stack:
         paths = []

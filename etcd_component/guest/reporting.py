@@ -74,7 +74,7 @@ def of_program(
     if unseen:
         program = replace(program, problem=mounts.advice(installation.title, unseen))
     differs = [*settings.differs, *unseen.values()]
-    if {_next_start(found).access.login, _older_login(found)} != {found.access.login}:
+    if {_next_start(found).access.login, found.older_login} != {found.access.login}:
         differs.append(delivery.PASSWORD)
     settings = replace(settings, differs=tuple(dict.fromkeys(differs)))
     has_role = found.is_patroni and process and settings.login_works
@@ -184,15 +184,6 @@ def _next_start(found: ProgramConfiguration) -> ProgramConfiguration:
     return configuration.evaluated(found.installation._replace(process=restarted), found.texts)
 
 
-def _older_login(found: ProgramConfiguration) -> tuple[str, str]:
-    """Return the login in Patroni 4.1.4 and older, which ignore these variables if set alone."""
-    variables = {name for name in found.layers if name.startswith("PATRONI_ETCD3_")}
-    if variables and variables <= {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"}:
-        without = found.installation._replace(unit=None, process=None)
-        return configuration.evaluated(without, found.texts).access.login
-    return found.access.login
-
-
 def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
     """Return whether the program reads a file that has our keys."""
     own = changes.place.directory / f"{request.kind}.yml"
@@ -252,7 +243,7 @@ def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfigur
             f"{installation.title} takes settings for etcd from {', '.join(overrides)}, which beat"
             f" the delivered ones. Fix: {fix}"
         )
-    is_right = result.access == changes.wanted and _older_login(result) == changes.wanted.login
+    is_right = result.access == changes.wanted and result.older_login == changes.wanted.login
     if is_right or _is_connected(request, changes, result):
         return ""
     if not result.texts:

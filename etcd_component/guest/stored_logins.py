@@ -22,7 +22,9 @@ from etcd_component.guest.access import ConnectionSettings
 from etcd_component.guest.accounts import UnixAccount
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.patroni.compatibility import reads_any_login_variable
 from etcd_component.shared.protocol.delivery import DeliveryRequest, StoredLogin
+from etcd_component.shared.values.json_object import json_object
 
 
 def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
@@ -42,7 +44,7 @@ def _try(
 ) -> StoredLogin:
     account, result = found.installation.account, StoredLogin(key, loaded.has_login)
     paths = loaded.paths if loaded.paths.cert else found.access.paths
-    access = found.access._replace(urls=identity.urls(request), paths=paths)
+    access = ConnectionSettings(identity.urls(request), paths, *_login(request, key, found))
     try:
         etcd_login.log_in(account, access, request.kind, found.keys)
     except errors.ApiError as error:
@@ -60,11 +62,20 @@ def _try(
     return result
 
 
+def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:
+    """Return the user and password that this release of Patroni finds in its settings."""
+    if found.older_login != found.access.login:
+        version = json_object(identity.value_of(request, key) or "").get("version")
+        if reads_any_login_variable(str(version)) is False:
+            return found.older_login
+    return found.access.login
+
+
 def _closes_only_for(
     request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
 ) -> bool:
     """Etcd answers a revoked certificate by closing the connection, but so does one that stops."""
-    with identity._requested(request) as ours:  # noqa: SLF001
+    with identity.requested(request) as ours:
         failures = etcd_login.handshakes(accounts.own(), ours)
     serving = access._replace(urls=tuple(url for url in failures if not failures[url]))
     refusals = (errors.ConnectionLost, errors.HandshakeFailed)

@@ -132,7 +132,8 @@ def edited(text: str, wanted: Mapping[str, Any], path: object) -> str:
     """Return the text with the delivered settings, each under one name. Raises Refusal."""
     present = [each for each in _of_file(text, path) if each.key in DELIVERED]
     is_right = all(each.value == wanted.get(each.key) for each in present)
-    if is_right and {each.key for each in present} == {*wanted} and not _conflicts(present):
+    is_whole = {each.key for each in present if not each.is_former} == {*wanted}
+    if is_right and is_whole and not _conflicts(present):
         return text
     names = [each for each in yaml_load.load(text, path, may_be_empty=True) if each not in wanted]
     others = (name for name in names if key_of(name) in DELIVERED)

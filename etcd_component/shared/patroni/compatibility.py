@@ -28,6 +28,11 @@ def survives_a_stalled_leader(patroni: str) -> bool | None:
     return _has_fix(patroni, _RETRIES)
 
 
+def reads_any_login_variable(patroni: str) -> bool | None:
+    """Tell whether a release takes an empty or lone variable for its login; None if unknown."""
+    return _has_fix(patroni, ((4, 1, 6),))
+
+
 def _has_fix(patroni: str, firsts: tuple[_Release, ...]) -> bool | None:
     match = re.match(r"(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?", patroni)
     if not match:

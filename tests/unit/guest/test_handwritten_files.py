@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from etcd_component.guest import processes, systemd
-from etcd_component.shared.protocol.delivery import RELOAD
+from etcd_component.guest import mounts, processes, systemd
+from etcd_component.shared.protocol.delivery import LOOK, RELOAD
 from tests.unit.guest.database_server import OWN, connected
 
 SCOPE = f"{OWN}namespace: /pg/\nscope: main\n"
@@ -117,6 +117,15 @@ def test_a_key_that_its_owner_cannot_read_is_written_again(server, etcd):
     assert key.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.parametrize(("release", "is_rejected"), [("4.1.5", False), ("4.1.6", True)])
+def test_the_release_decides_whether_a_lone_variable_counts(server, etcd, release, is_rejected):
+    server.one_file(bundle := etcd.bundle(), PATRONI_ETCD3_PASSWORD="secret-wrong")
+    server.start()
+    etcd.keys["/pg/main/members/db-1"] = f'{{"version": "{release}"}}'
+    (login,) = server.visit(bundle, LOOK, members=(*etcd.keys,)).stored_logins
+    assert login.is_rejected == is_rejected
+
+
 def test_an_environment_file_is_read_as_systemd_does(server):
     text = 'export A=1\nB=a"b"  c \nC=a,\\\nb\nD="x\nE=\\$y"\nF=\'\\$\'\nG=1\n;H=1\n'
     file = server.write("env", text)
@@ -157,5 +166,6 @@ def test_a_mount_that_keeps_a_replaced_file_is_named(server, etcd, mounted):
     (program,) = report.programs
     assert (report.error, program.settings.differs) == ("", ("password",))
     assert f"does not see this server's {file}" in program.problem
+    assert mounts.seen_by(server.processes[0], file).read_text() == seen() != file.read_text()
     file.unlink()
     assert "own mounts" in server.visit(etcd.bundle(), config=file).programs[0].problem

@@ -1,0 +1,148 @@
+"""The guest and Patroni's own loader read random configurations alike. `SEED=1` chooses others."""
+
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from dev.lab.postgres import locked_patroni
+from etcd_component.guest import accounts, configuration, texts
+from etcd_component.guest.installations import Installation
+from etcd_component.guest.systemd import Unit
+from etcd_component.shared.patroni.compatibility import reads_any_login_variable
+
+CASES = 300
+BASE = "scope: main\npostgresql: {name: db-1}\nshared: &shared {username: merged, port: 7}\n"
+TOP = {
+    "name": ["db-2", ""],
+    "namespace": ["/pg/", "a//b", ""],
+    "Scope": ["capital"],
+    "citus": ["{group: 0, database: d}", "{group: 1}", "{group: '2', database: d}"],
+    "etcd": ["", "", "{}", "{host: v2.test}"],
+    "consul": ["", "", "{host: consul.test}"],
+    "zookeeper": ["{hosts: zoo.test}"],
+    "raft": ["{}"],
+}
+ETCD3 = {
+    "hosts": [
+        "a.test:1, b.test",
+        "[a.test, 5]",
+        "\n  - '[::1]:2' #\n  - fd00::1:3",
+        "|-\n    c.test",
+    ],
+    "host": ["h.test", "h.test:4"],
+    "port": ["5"],
+    "protocol": ["https"],
+    "url": ["", "https://u.test", "http://user:word@u.test:6"],
+    "proxy": ["", "https://p.test:8"],
+    "srv": ["", "s.test"],
+    "use_proxies": ["on", "false", "'false'", ""],
+    "username": ["name", ""],
+    "Password": ["capital"],
+    "password": ["'a # b'", "größe", ""],
+    "cacert": ["/ca", ""],
+    "ca_cert": ["/other-ca"],
+    "key": ["/key"],
+    "<<": ["*shared"],
+}
+VARIABLES = {
+    "SCOPE": ["", "variable"],
+    "NAMESPACE": ["", "/v"],
+    "NAME": ["db-3"],
+    "CITUS_GROUP": ["3", "x"],
+    "CITUS_DATABASE": ["d"],
+    "ETCD_HOST": ["", "v2.test"],
+    "ETCD_VERSION": ["3"],
+    "ETCD3_HOSTS": ["v.test:1,w.test", "'v.test:1','w.test:2'", "- v.test\n- w.test", "[broken"],
+    "ETCD3_HOST": ["v.test:9"],
+    "ETCD3_PORT": ["10", "x"],
+    "ETCD3_USERNAME": ["", "variable"],
+    "ETCD3_PASSWORD": ["", "variable"],
+    "ETCD3_CACERT": ["", "/variable"],
+    "ETCD3_USE_PROXIES": ["Yes", "off", "x"],
+    "ETCD3_SRV_DOMAIN": ["s.test"],
+    "etcd3_password": ["small"],
+}
+DELIVERED = (
+    "etcd3: {hosts: ['m.test:1'], protocol: https, cacert: /a, cert: /b, key: /c,"
+    " username: u, password: p}"
+)
+
+
+@pytest.fixture
+def chance():
+    return random.Random(os.environ.get("SEED", "0"))
+
+
+def some(chance, choices, most):
+    """Return keys with values; a key may come twice."""
+    keys = chance.choices([*choices], k=chance.randint(0, most))
+    return [(key, chance.choice(choices[key])) for key in keys]
+
+
+def random_text(chance):
+    endpoints = chance.choice(["hosts", "host"])
+    section = [(endpoints, chance.choice(ETCD3[endpoints])), ("cert", "/cert")]
+    text = BASE + "".join(f"{key}: {value}\n" for key, value in some(chance, TOP, 3)) + "etcd3: #\n"
+    for key, value in section + some(chance, ETCD3, 6):
+        text += f"  {key}: {value}{'' if '|' in value else ' #'}\n"
+    text = re.sub("#\n", lambda at: f"# note {at.start()}\n", text)
+    return chance.choice(["", "---\n", "\ufeff"]) + text.replace(
+        "\n", chance.choice(["\n", "\r\n"])
+    )
+
+
+def patronis(cases):
+    argv = [sys.executable, "-P", Path(__file__).with_name("patroni_loader.py")]
+    environment = {"PYTHONPATH": str(locked_patroni()), "PYTHONUTF8": "1"}
+    output = subprocess.check_output(
+        argv, input=json.dumps(cases, default=str), env=environment, text=True
+    )
+    return [*map(json.loads, output.splitlines())]
+
+
+def ours(path, environment, release):
+    unit = Unit("patroni.service", 0, "", [], environment, "/")
+    found = configuration.read(Installation("patroni", accounts.own(), unit, config=path))
+    reading = {key: getattr(found, key) for key in ("dcs", "name", "keys", "uses_proxies")}
+    login = found.access.login if reads_any_login_variable(release) else found.older_login
+    return reading | {
+        "urls": [*found.access.urls],
+        "paths": [*found.access.paths],
+        "login": [*login],
+    }
+
+
+def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
+    cases = []
+    for number in range(CASES):
+        (folder := tmp_path / str(number)).mkdir()
+        for name in ("b.yml", *chance.sample(["Z.yaml", ".a.yml", "b-c.yml", "z.YML", "z.yml"], 1)):
+            (folder / name).write_bytes(random_text(chance).encode())
+        variables = {f"PATRONI_{key}": value for key, value in some(chance, VARIABLES, 3)}
+        variables["PATRONI_CONFIGURATION"] = random_text(chance)
+        cases.append((folder / chance.choice(["", "", "b.yml", "b.yml", "missing"]), variables))
+    readings = patronis(cases)
+    assert sum("urls" in each for each in readings) > CASES / 2, readings
+    for case, reading in zip(cases, readings, strict=True):
+        if "error" not in reading:
+            found = ours(*case, reading.pop("release", ""))
+            assert {key: found[key] for key in reading} == reading, case
+
+
+def test_patroni_finds_the_delivered_settings_in_an_edited_file(chance, tmp_path):
+    files = [tmp_path / f"{number}.yml" for number in range(CASES // 3)]
+    for file in files:
+        before = random_text(chance)
+        after = texts.with_settings(texts.PATRONI_FILE, before, DELIVERED, repr(before))
+        assert {*re.findall(r"# note \d+", after)} == {*re.findall(r"# note \d+", before)}
+        file.write_bytes(after.encode())
+    for file, reading in zip(files, patronis([(file, {}) for file in files]), strict=True):
+        if reading.get("dcs") not in {"consul", "etcd"}:
+            found = [reading.get(key) for key in ("urls", "paths", "login")]
+            assert found == [["https://m.test:1"], ["/a", "/b", "/c"], ["u", "p"]], (file, reading)
