@@ -95,6 +95,8 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
         text = _last_words(status, stderr, stdout)
         refusal = sudoers.refusal(route.effective(login), stderr)
         return refusal or _no_python(login, status, text) or failure(text)
+    if failed := failures.of_login(login, stderr):
+        return failed
     ended = launcher_log.read(stderr)
     if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:
         hop = f"the bastion {login.bastion.host}" if login.bastion else "the last hop"
@@ -103,7 +105,7 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
             " or forbids that (AllowTcpForwarding, PermitOpen)"
         )
     log = ended.before if ended and not ended.is_lost else stderr
-    return failures.of_login(login, stderr) or failures.with_hint(_last_words(status, log, stdout))
+    return failures.with_hint(_last_words(status, log, stdout))
 
 
 def _last_words(status: int, stderr: str, stdout: str) -> str:
