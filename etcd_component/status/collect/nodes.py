@@ -84,7 +84,7 @@ def login_failure(login: Login, seconds: float = SECONDS) -> str:
     if status:
         return sudoers.refusal(route.effective(login), stderr) or ""
     uid = stdout.strip()
-    return failures.NOT_ROOT if uid.isdecimal() and int(uid) else ""
+    return sudoers.not_root(route.effective(login)) if uid.isdecimal() and int(uid) else ""
 
 
 def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:
