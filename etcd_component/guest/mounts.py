@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
+from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.guest import accounts
 from etcd_component.guest.processes import Process
 
@@ -57,10 +58,11 @@ def _text(path: Path | str) -> str:
     return ""
 
 
-def advice(title: str, paths: Iterable[str]) -> str:
+def advice(title: str, paths: Iterable[str], *, is_patroni: bool) -> str:
     """Return the problem of a program that finds other texts at these paths."""
+    when = "while Patroni is paused" if is_patroni else AFTER_LEADER
     return (
         f"{title} runs with its own mounts, as in a container, and does not see this server's"
         f" {', '.join(paths)}; the mount of a single file keeps a replaced one. Fix: mount the"
-        " whole directory at the same path, and restart it while Patroni is paused"
+        f" whole directory at the same path, and restart it {when}"
     )

@@ -8,6 +8,7 @@ import shlex
 from dataclasses import replace
 from pathlib import Path
 
+from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.etcd_api import errors
 from etcd_component.guest import (
     access,
@@ -72,7 +73,9 @@ def of_program(
     settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
     unseen = _unseen(found, in_effect)
     if unseen:
-        program = replace(program, problem=mounts.advice(installation.title, unseen))
+        program = replace(
+            program, problem=mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
+        )
     differs = [*settings.differs, *unseen.values()]
     if {_next_start(found).access.login, found.older_login} != {found.access.login}:
         differs.append(delivery.PASSWORD)
@@ -236,7 +239,7 @@ def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfigur
     if overrides := _overrides(request, changes, result):
         fix = "delete them there"
         if any(Path(name) not in result.texts for name in overrides):
-            fix += ", and restart it" + " in a pause" * result.is_patroni
+            fix += ", and restart it " + ("in a pause" if result.is_patroni else AFTER_LEADER)
         if not result.texts:
             fix = f"give it a configuration file, {fix}"
         return (

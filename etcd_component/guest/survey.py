@@ -74,7 +74,7 @@ def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAl
     if not found.texts and (
         unseen := mounts.differing(installation.process, [installation.config or ""])
     ):
-        problem = mounts.advice(installation.title, unseen)
+        problem = mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
         return LeftAlone(installation, found, problem, is_foreign=True)
     if problem := vip_packages.sample_lines(found, request.keys):
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)

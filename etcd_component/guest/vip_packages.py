@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
+from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.guest import vip_settings, yaml_edit
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.installations import VIP_MANAGER
@@ -60,5 +61,5 @@ def drop_in(found: ProgramConfiguration, file: Path) -> str:
         fix += f"; add {missing} to that file, and `trigger-value` with the `name` of Patroni there"
     return (
         f"{installation.title} reads no configuration file, so it does not get the delivered"
-        f" settings. Fix: {fix}; restart it once `patronictl list` shows the Leader"
+        f" settings. Fix: {fix}; restart it {AFTER_LEADER}"
     )
