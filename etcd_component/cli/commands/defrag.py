@@ -15,6 +15,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.cli import terminal
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
+from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Login
 from etcd_component.render.defrag import needs_restarts
@@ -35,6 +36,10 @@ _LOOK_SECONDS, _WORK_SECONDS = 60, 3 * 3600
 _WATCHERS = (
     "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
     " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
+)
+_UNCHECKED = (
+    "The members restart for this, and it was not checked that Patroni can log in again."
+    " `etcd-cluster status` tries the logins of its `hosts`."
 )
 
 
@@ -90,6 +95,9 @@ class _Sweep:
             )
         first = survey = self._survey()
         options = ["--by-restart"] if needs_restarts(self._cluster.client_kinds) else []
+        restarts = options or any(defragments_unsafely(each.version) for each in self._asked)
+        if restarts and self._cluster.patroni_clients and first.members[1:]:
+            terminal.show(_UNCHECKED)
         if compact:
             terminal.show(_WATCHERS)
             options += ["--compact-to", str(max(each.revision for each in first.members))]
