@@ -99,7 +99,19 @@ def leads_to_us(
         with requested(request) as ours:
             if own := etcd_login.cluster_ids(accounts.own(), ours):
                 return theirs <= own
-    return True if {*access.endpoints} & {*request.endpoints} else None
+    if {*access.endpoints} & {*request.endpoints}:
+        return True
+    return False if _has_other_ca(request, others) else None
+
+
+def _has_other_ca(request: DeliveryRequest, access: ConnectionSettings) -> bool:
+    """Recognize another etcd that turns the program away. A mismatch of names shows nothing."""
+    with requested(request) as ours:
+        failures = etcd_login.handshakes(accounts.own(), ours._replace(urls=access.urls)).values()
+    return any(
+        type(each) is errors.CertificateUntrusted and "mismatch" not in str(each)
+        for each in failures
+    )
 
 
 def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:

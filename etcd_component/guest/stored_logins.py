@@ -74,7 +74,7 @@ def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> t
 def _closes_only_for(
     request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
 ) -> bool:
-    """Etcd answers a revoked certificate by closing the connection, but so does one that stops."""
+    """A member closes the connection for a revoked certificate, but also when it stops."""
     with identity.requested(request) as ours:
         failures = etcd_login.handshakes(accounts.own(), ours)
     serving = access._replace(urls=tuple(url for url in failures if not failures[url]))

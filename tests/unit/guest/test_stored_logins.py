@@ -1,0 +1,107 @@
+"""The login that a running Patroni has stored is tried at our members."""
+
+import socket
+from dataclasses import replace
+
+import pytest
+
+from dev.authority import Authority
+from etcd_component.etcd_api import errors
+from etcd_component.etcd_api.connection import Connection
+from etcd_component.guest import etcd_login
+from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
+from tests.unit.guest.database_server import Etcd
+
+KEY = "/pg/main/members/db-1"
+
+
+@pytest.fixture
+def bundle(server, etcd):
+    server.one_file(made := etcd.bundle())
+    server.start()
+    etcd.keys[KEY] = "{}"
+    return made
+
+
+@pytest.fixture
+def closed_port():
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{bound.getsockname()[1]}"
+
+
+def edit(server, old, new):
+    file = server.etc / "patroni/config.yml"
+    file.write_text(file.read_text().replace(old, new))
+    return file
+
+
+def tried(server, bundle, **fields):
+    before = server.snapshot()
+    (login,) = server.visit(bundle, LOOK, members=(KEY,), tries_login=False, **fields).stored_logins
+    assert server.snapshot() == before
+    return login
+
+
+def test_a_file_that_was_corrected_by_hand_is_not_a_loaded_login(server, bundle):
+    assert tried(server, bundle) == StoredLogin(KEY, is_loaded=True)
+    edit(server, bundle.password, "outdated")
+    assert tried(server, bundle).is_rejected
+    edit(server, "outdated", bundle.password)
+    assert tried(server, bundle) == StoredLogin(KEY, is_loaded=False)
+
+
+def test_only_the_running_members_of_the_request_are_tried(server, bundle):
+    assert not server.visit(bundle, LOOK, members=("/pg/main/members/db-2",)).stored_logins
+    server.processes, server.units = [], [server.units[0]._replace(pid=0)]
+    assert not server.visit(bundle, LOOK, members=(KEY,)).stored_logins
+
+
+@pytest.mark.parametrize("directory", ["", "patroni/etcd"])
+def test_it_does_not_count_that_another_etcd_accepts_it(server, etcd, bundle, tmp_path, directory):
+    with Etcd(tmp_path, etcd.authority) as other:
+        edit(server, etcd.endpoint, other.endpoint)
+        edit(server, bundle.password, other.bundle().password)
+        assert tried(server, bundle, directory=directory and server.etc / directory).is_rejected
+
+
+def test_a_file_that_leads_to_an_etcd_with_another_ca_is_not_edited(server, etcd, bundle, tmp_path):
+    with Etcd(tmp_path) as other:
+        file = edit(server, etcd.endpoint, other.endpoint)
+        assert server.visit(bundle, config=file).programs[0].is_foreign
+        assert other.endpoint in file.read_text()
+
+
+def test_an_unreadable_key_counts(server, bundle):
+    (server.etc / "patroni/etcd/client.key").unlink()
+    assert tried(server, bundle).is_rejected
+
+
+def test_a_member_that_is_down_hides_no_rejection(server, etcd, bundle, closed_port):
+    server.write("patroni/etcd/ca.crt", Authority().pem)
+    assert tried(server, replace(bundle, endpoints=(etcd.endpoint, closed_port))).is_rejected
+
+
+def test_silence_is_no_rejection(server, bundle, closed_port):
+    login = tried(server, replace(bundle, endpoints=(closed_port,)))
+    assert (login.error, login.is_rejected) == ("connection refused", False)
+
+
+def test_missing_rights_count_only_for_another_user(server, etcd, bundle):
+    etcd.grants = False
+    assert not tried(server, bundle).is_rejected
+    assert tried(server, etcd.bundle("other")).is_rejected
+
+
+@pytest.mark.parametrize("is_revoked", [True, False])
+def test_a_closed_connection_counts_if_our_certificate_passes(
+    server, bundle, monkeypatch, is_revoked
+):
+    def answer(connection, *_):
+        if not is_revoked or connection.tls.name == "client.crt":
+            raise errors.ConnectionLost("closed")
+        return None, b""
+
+    monkeypatch.setattr(etcd_login, "client_context", lambda _, cert, __: cert)
+    monkeypatch.setattr(Connection, "_request", answer)
+    assert tried(server, bundle).is_rejected is is_revoked
