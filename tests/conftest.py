@@ -12,7 +12,7 @@ import os
 import signal
 import sys
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -21,6 +21,8 @@ from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
 from dev.lab import check, lean
+from etcd_component.ssh import config as ssh_config
+from etcd_component.ssh import denials
 from tests.progress import Progress
 
 # Many images set it, and then each of some thousand programs compiles all modules again.
@@ -211,6 +213,15 @@ def live_unit(file: Path) -> str:
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> LoadScopeScheduling:
     config.option.loadscopereorder = False
     return FileByFile(config, log)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def separate_logins() -> Iterator[None]:
+    """Keep the developer's own ~/.ssh, and the refused logins of other tests, from a test."""
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        monkeypatch.setattr(ssh_config, "passwd_home", lambda: None)
+        monkeypatch.setattr(denials, "SECONDS", 0)
+        yield
 
 
 @pytest.fixture(scope="session")

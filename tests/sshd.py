@@ -96,7 +96,7 @@ def _command(folder: Path, request: pytest.FixtureRequest) -> list[str]:
 
     Installing sshd here would open a port of this machine.
     """
-    path = shutil.which("sshd", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
+    path = shutil.which("sshd", path="/usr/sbin:/usr/bin")
     if path:
         Path("/run/sshd").mkdir(exist_ok=True)
         return [path, "-D", "-f", str(folder / "sshd_config")]

@@ -12,7 +12,7 @@ from typing import Any, Final
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, route
+from etcd_component.ssh import client, route, sharing
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
@@ -98,10 +98,13 @@ class DriftObserver:
 
     def _inspect_node(self, instance: Instance) -> None:
         login, directory = instance.node.login, Path(self._directory.name) / instance.name
-        if login.uses_openssh and route.is_proxied(login):
-            self._deadline = max(self._deadline, time.monotonic() + SECONDS + _PROXY_SECONDS)
         try:
             node = client.prepare(login, directory, dial_seconds=_CONNECT_SECONDS)
+            if login.uses_openssh:
+                # The wait for a dead connection must not use up the time of a new one.
+                sharing.drop_if_dead(login, _CONNECT_SECONDS)
+                seconds = SECONDS + _PROXY_SECONDS * route.is_proxied(login)
+                self._deadline = max(self._deadline, time.monotonic() + seconds)
             self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)
         except InspectionError as error:

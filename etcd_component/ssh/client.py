@@ -14,24 +14,27 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
-from etcd_component.ssh import launcher, paths, sharing
+from etcd_component.ssh import denials, launcher, paths, sharing
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
+from etcd_component.ssh.launcher_log import GREETED
 
 UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""
 _DIAL_SECONDS = 4
-_START_SECONDS = 3
-"""A shared connection that starts no command in this time may have lost its machine."""
+_START_SECONDS = 1
+"""A shared connection that starts no command in this time is tested."""
 
 _NODE, _BASTION = "node", "bastion"
 _Stream = BinaryIO | socket.socket | int
@@ -47,6 +50,14 @@ _STALLED = "; the login worked, so the machine is too slow, or went away during 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
 """What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
 
+_NO_CAUSE = re.compile(r"(\s|\w+_exchange_identification: .*\n|stdio forwarding failed)*")
+"""All that `ssh` logs as an error when a server or a forwarder closes the connection."""
+_CAUSE = re.compile(
+    rf"^({GREETED}|.*: banner line 0: |Unable to negotiate |channel \d+: open failed: "
+    r"|Connection (closed|reset) by ).*\n",
+    re.MULTILINE,
+)
+
 
 def _without_prompts() -> dict[str, str]:
     """The environment for OpenSSH. Before 8.4, it runs ssh-askpass even if DISPLAY is empty."""
@@ -61,6 +72,11 @@ class SshClient:
     directory: Path
     login: Login
     dial_seconds: int = _DIAL_SECONDS
+
+    @property
+    def shares(self) -> bool:
+        """Whether its commands use a shared connection."""
+        return self.login.uses_openssh and not self.login.lacks_host_key
 
     def start(
         self,
@@ -249,6 +265,8 @@ def start_command(
     stderr: _Stream = subprocess.PIPE,
 ) -> subprocess.Popen[bytes]:
     """Start a command on a node. Raises what `SshClient.start` does."""
+    if client.shares:
+        sharing.drop_if_dead(client.login, client.dial_seconds)
     return client.start(command, stdin=stdin, stdout=stdout, stderr=stderr)
 
 
@@ -296,12 +314,24 @@ def session(
         "stdout": subprocess.PIPE,
         "stderr": subprocess.PIPE,
     }
+    start = partial(
+        client.start,
+        command,
+        *["-v"] * verbose,
+        before=f"echo {_STARTED}; ",
+        seconds=seconds,
+        **streams,
+    )
+    deadline = time.monotonic() + seconds
     try:
-        process = client.start(
-            command, *["-v"] * verbose, before=f"echo {_STARTED}; ", seconds=seconds, **streams
-        )
-        if client.login.uses_openssh and not client.login.lacks_host_key:
-            _end_if_silent(client, process)
+        denials.raise_recent(client.login)
+        if client.shares and data is None:  # `ssh` reads a file at once, so it gets one start.
+            sharing.drop_if_dead(client.login, client.dial_seconds)
+        process = start()
+        if client.shares and data is not None and _is_stuck(client, process):
+            # Its input is not sent yet, and no command changes anything without that.
+            end(process)
+            process = start()
     except NoLoginError as failed:
         return SshSession(UNREACHABLE, "", failed.log)
     try:
@@ -318,25 +348,49 @@ def session(
         return SshSession(UNREACHABLE, "", f"{log}{refusal[0]}\n")
     greeting, has_started, own = output.partition(f"{_STARTED}\n")
     if not has_started:
+        if process.returncode == UNREACHABLE:
+            denials.note(client.login, log)
+            log += _cause(client, deadline - time.monotonic()) if _NO_CAUSE.fullmatch(log) else ""
         return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
         log += f"\n{_WENT_AWAY}\n"
     return SshSession(process.returncode, own, log, greeting)
 
 
-def _end_if_silent(client: SshClient, process: subprocess.Popen[bytes]) -> None:
-    """Raise NoLoginError if the machine of a shared connection has stopped answering."""
+def _is_stuck(client: SshClient, process: subprocess.Popen[bytes]) -> bool:
+    """Return whether a command waits for a shared connection that some run has dropped."""
     assert process.stdout
+    used = sharing.identity(client.login)
     with selectors.DefaultSelector() as output:
         output.register(process.stdout, selectors.EVENT_READ)
         if output.select(_START_SECONDS):
-            return
-        log = sharing.silence(client.login, client.dial_seconds, client.directory)
-        if not log or output.select(0):
-            return
-    end(process)
-    sharing.give_up(client.login)
-    raise NoLoginError(log)
+            return False
+        sharing.drop_if_dead(client.login, client.dial_seconds)
+        return sharing.identity(client.login) != used and not output.select(0)
+
+
+def _cause(client: SshClient, seconds: float) -> str:
+    """Return the lines by which a second connection shows who has closed the first. It has no key.
+
+    A command cannot run at that level of logging, which adds sshd's `Banner` to its errors.
+    """
+    process = client.start(
+        "exit 0",
+        *("-v", "-oPreferredAuthentications=none"),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+    )
+    try:
+        log = process.communicate(timeout=seconds)[1].decode(errors="replace")
+    except subprocess.TimeoutExpired:
+        end(process)
+        return ""
+    lines = [found[0] for found in _CAUSE.finditer(log)]
+    greetings = [line for line in lines if line.startswith(GREETED)]
+    # The first greeting is the bastion's, if there is one.
+    of_machine = greetings[bool(client.login.bastion) :]
+    return "".join([*of_machine, *(line for line in lines if line not in greetings)])
 
 
 def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:

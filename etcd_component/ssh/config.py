@@ -5,6 +5,7 @@ OpenSSH itself resolves it: `ssh -G` prints the configuration of a host without 
 
 import getpass
 import os
+import pwd
 import re
 import shutil
 import socket
@@ -97,6 +98,28 @@ class HostConfig:
     other_trust: str = ""
     """The keyword by which `ssh` finds host keys outside known_hosts, if one is set."""
     pkcs11_provider: str | None = None
+    discards_host_keys: bool = False
+    """Whether `ssh` stores no new host key, as with `UserKnownHostsFile /dev/null`."""
+
+
+def passwd_home() -> Path | None:
+    """Return the home in which `ssh` looks for its files. A container job may have another HOME."""
+    try:
+        return Path(pwd.getpwuid(os.getuid()).pw_dir)
+    except KeyError:
+        return None
+
+
+def home_with(home: Path, *names: str) -> Path:
+    """Return `home`, unless only the home of `ssh` has one of these files in its `.ssh`."""
+    homes = filter(None, (home, passwd_home()))
+    return next((each for each in homes for name in names if is_file(each / ".ssh" / name)), home)
+
+
+def default_known_hosts(home: Path) -> list[Path]:
+    """Return the known_hosts in `home`, and that of `ssh` if it is another file."""
+    homes = dict.fromkeys((home, passwd_home() or home))
+    return [each / ".ssh" / "known_hosts" for each in homes]
 
 
 def read_host_config(host: str, *, port: int | None, user: str | None, home: Path) -> HostConfig:
@@ -106,6 +129,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
     Only defaults if `ssh` is missing or nothing is configured. Raises LoginError if `ssh` refuses
     the configuration.
     """
+    home = home_with(home, "config")
     files = tuple(file for file in (home / ".ssh" / "config", SYSTEM_FILE) if is_file(file))
     if not any(_is_relevant(file, file.parent) for file in files) or shutil.which("ssh") is None:
         return HostConfig(host.lower(), host.lower(), port or DEFAULT_PORT, user)
@@ -145,6 +169,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
             (key for key in _OTHER_TRUST if first(key.lower()) not in {None, "false", "ask"}), ""
         ),
         pkcs11_provider=first("pkcs11provider"),
+        discards_host_keys=(first("userknownhostsfile") or os.devnull).startswith(os.devnull),
     )
 
 
@@ -198,6 +223,9 @@ def _ssh_g(files: tuple[Path, ...], *arguments: str) -> subprocess.CompletedProc
     result = _ssh_g_with(
         files, f"Host *\n{_DEFAULTS}{_IF_READ_AGAIN}  SendEnv {_MARK}\n", arguments
     )
+    if result.returncode and SYSTEM_FILE in files:
+        # An `ssh` with its own prefix, as Homebrew's, may not know a keyword of that file.
+        return _ssh_g(tuple(file for file in files if file != SYSTEM_FILE), *arguments)
     if _MARK in result.stdout:
         return _ssh_g_with(files, _IF_READ_AGAIN + _DEFAULTS, arguments)
     return result

@@ -1,17 +1,19 @@
-"""Why a login has failed and what cures that, from the words of OpenSSH. Pure."""
+"""Why a login has failed and what cures that, from the words of OpenSSH."""
 
 import re
 import shlex
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model.login import AUTHORITY, Login, host_and_port
-from etcd_component.ssh import launcher_log
+from etcd_component.ssh import identities, launcher_log, route
+from etcd_component.ssh.config import AGENT_VARIABLE
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
-from etcd_component.ssh.launcher_log import LauncherLog
+from etcd_component.ssh.launcher_log import GREETED, LauncherLog
 
 RELOGIN = Command("etcd-cluster relogin")
 
@@ -20,6 +22,19 @@ _ONLY_PASSWORDS = re.compile(r"Permission denied \((,?(password|keyboard-interac
 _ONLY_RSA = re.compile(r"no matching host key type found\. Their offer: (\S*rsa-sha2\S*)")
 _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
+_CLOSED = re.compile(r"^Connection (closed|reset) by (?P<peer>\S+)", re.MULTILINE)
+_THROTTLED = re.compile(r"banner line 0: (Not allowed at this time|Exceeded MaxStartups)")
+_NO_ALGORITHM = re.compile(r"no matching (.+?) found\. Their offer: \S*")
+_ALGORITHM_KEYWORDS = {
+    "cipher": "Ciphers",
+    "MAC": "MACs",
+    "host key type": "HostKeyAlgorithms",
+    "key exchange method": "KexAlgorithms",
+}
+_UNREADABLE_KEY = re.compile(r'^Load key "(.+)": (?!incorrect passphrase)([^\r\n]+)', re.MULTILINE)
+_NO_SIGNATURE = re.compile(r"signing failed[^\r\n]*")
+PROHIBITED = "administratively prohibited"
+"""The reason of an sshd that forbids a forwarding, in the words of OpenSSH and of Go."""
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
 _UNTRUSTED = "Host key verification failed"
 _UNTRUSTED_NAME = re.compile(r"for (\S+) (?:has changed|and you have requested strict checking)")
@@ -110,6 +125,8 @@ def of_login(login: Login, log: str) -> Failure | None:
 
 
 def _of_builtin(login: Login, log: str) -> Failure | None:
+    if login.bastion and PROHIBITED in log:
+        return of_prohibition(f"the bastion {login.bastion.host}", login.host, login.port)
     if _UNTRUSTED in log:
         hop = login.bastion if login.bastion and " for bastion " in log else login
         return _changed_host_key(hop, hop.port, log, at_bastion=hop is not login)
@@ -123,20 +140,68 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
     # Only the connection to the bastion is made from here.
-    if login.bastion and (failed := _NO_CONNECTION.search(log)):
+    if login.bastion and not _THROTTLED.search(log) and (failed := _no_answer(log)):
         words = (
             f"start the bastion {login.bastion.host} if it is off; otherwise check its address and"
             f" port, and {open_port(login.bastion.port)}"
         )
-        problem = f"the bastion does not answer: {failed[0].strip()}"
+        problem = f"the bastion does not answer: {failed}"
         return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
-    if not log.strip():
-        words = f"look for the cause in the log of sshd on {login.host}"
-        return failure(
-            "sshd has denied the login, as with /run/nologin or only an RSA host key",
-            by_hand(Action.LOOK, words),
+    return _of_sshd(login, log)
+
+
+def _no_answer(log: str) -> str:
+    """Return the line by which a direct connection has failed, or was closed as by a forwarder."""
+    closed = (each for each in _CLOSED.finditer(log) if each["peer"] != "UNKNOWN")
+    found = _NO_CONNECTION.search(log) or next(closed, None)
+    return found[0].strip() if found else ""
+
+
+def _of_sshd(login: Login, log: str) -> Failure | None:
+    """Return the failure if the log proves that an sshd has ended the connection."""
+    if throttled := _THROTTLED.search(log):
+        words = (
+            "wait a minute, or ten after many refused logins, and try again. If it stays so, look"
+            f" for `drop connection` in the log of sshd on {login.host}"
+        ) + " or its bastion" * bool(login.bastion)
+        problem = (
+            f"sshd takes no connection from here for now ({throttled[1]}), as after refused logins"
+            " (PerSourcePenalties) or with too many at once (MaxStartups)"
         )
+        return failure(problem, by_hand(Action.LOOK, words))
+    if offer := _NO_ALGORITHM.search(log):
+        keyword = _ALGORITHM_KEYWORDS.get(offer[1], "Compression")
+        words = f"allow one of them with `{keyword}` in ~/.ssh/config"
+        remedy = by_hand(
+            Action.OTHER, words if login.uses_openssh else f"{words}, and " + USE_OPENSSH
+        )
+        return failure(f"`ssh` and sshd have no algorithm in common ({offer[0]})", remedy)
+    if GREETED in log and (_CLOSED.search(log) or not login.uses_openssh):
+        words = f"look for the cause in the log of sshd on {login.host}"
+        problem = "sshd has denied the login, as with /run/nologin or an expired account"
+        return failure(problem, by_hand(Action.LOOK, words))
     return None
+
+
+def is_denial(log: str) -> bool:
+    """Return whether the machine or a hop has accepted none of the keys."""
+    return bool(_DENIED.search(log))
+
+
+def is_from_sshd(log: str) -> bool:
+    """Return whether an sshd has seen the failed login, so that it may count it against us."""
+    return GREETED in log or bool(_THROTTLED.search(log))
+
+
+def of_prohibition(hop: str, host: str, port: int) -> Failure:
+    """Return the failure of a hop whose sshd forbids the way to a machine."""
+    words = (
+        f"on {hop}, set `AllowTcpForwarding local` for your user in sshd_config, and reload sshd."
+        " DisableForwarding and PermitOpen there, and `restrict`, `no-port-forwarding` and"
+        " `permitopen` in authorized_keys, can forbid it too"
+    )
+    problem = f"{hop} forbids forwarding on the way to {host_and_port(host, port)}"
+    return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
 
 
 def _no_password(hop: Login) -> Remedy:
@@ -146,13 +211,6 @@ def _no_password(hop: Login) -> Remedy:
         f" and run `{copy}`"
     )
     return by_hand(Action.OTHER, words)
-
-
-def is_unanswered(login: Login, log: str) -> bool:
-    """Return whether the launcher has had no answer. A firewall's rejection is an answer."""
-    failed = of_login(login, log)
-    is_silent = failed is None or failed.at_bastion or failed.kind is Kind.UNCLEAR
-    return is_silent and "Connection refused" not in log
 
 
 def of_silent_proxy(login: Login, said: str) -> Failure:
@@ -167,6 +225,11 @@ def of_silent_proxy(login: Login, said: str) -> Failure:
 
 
 def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
+    if ended.is_not_forwarded and PROHIBITED in ended.before:
+        # Each hop after the one that forbids it has lost its tunnel, and so has the machine.
+        hops = route.hops(login)[::-1][max(ended.closed_tunnels - 1, 0) :]
+        hop = f"the bastion {hops[0].host}" if hops else "the bastion"
+        return of_prohibition(hop, login.host, ended.port)
     if ended.is_lost or ended.ends_at_last_hop:
         return None
     if failed := _of_hop(login, ended):
@@ -178,19 +241,50 @@ def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
         if _ONLY_PASSWORDS.search(said):
             effective = replace(login, user=ended.user, port=ended.port)
             return failure(said, _no_password(effective), Kind.DENIED)
-        return failure(said, _own_key(login, ended), Kind.DENIED)
-    if ended.is_proxied:
-        return of_silent_proxy(login, ended.words)
-    if not ended.before.strip():
-        words = f"look for the cause in the log of sshd on {login.host}"
-        problem = "sshd has denied the login, as with /run/nologin"
-        return failure(problem, by_hand(Action.LOOK, words))
-    return None
+        return _with_unusable_key(
+            failure(said, _own_key(login, ended), Kind.DENIED), [login], ended.before
+        )
+    if failed := _of_sshd(login, ended.before):
+        return failed
+    return of_silent_proxy(login, ended.words) if ended.is_proxied else None
+
+
+def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Failure:
+    """Add to a denial which key `ssh` could not use. The server may not accept that one either."""
+    for cause, fix in _unusable_keys(hops, log):
+        remedy = by_hand(Action.OTHER, fix).otherwise(
+            f"only if the login still fails, {denied.remedy}"
+        )
+        problem = f"{denied.problem}, and {cause}"
+        return failure(problem, remedy, Kind.DENIED, at_bastion=denied.at_bastion)
+    return denied
+
+
+def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]:
+    for name, reason in _UNREADABLE_KEY.findall(log):
+        quoted = shlex.quote(name)
+        fix = f"correct that file until `ssh-keygen -yf {quoted}` prints its public key"
+        if name.endswith(".pub"):  # It selects a key of the agent.
+            fix = "`ssh-add` its private key"
+        elif reason == "bad permissions":
+            fix = f"run `chmod 600 {quoted}`"
+        yield f"`ssh` cannot use {name} ({reason})", fix
+    if unsigned := _NO_SIGNATURE.search(log):
+        yield unsigned[0], "unlock your agent or security key, and confirm its request"
+    for hop in hops:
+        own = route.own_or_declared(hop)
+        if file := identities.locked(own, hop.key_file):
+            fix = f"run `ssh-add {shlex.quote(str(file))}`"
+            if own.identity_agent not in {None, AGENT_VARIABLE}:
+                fix = f"add it to the IdentityAgent of {hop.host}, which is {own.identity_agent}"
+            elif not identities.running_agent(own):
+                fix = f'start an agent with `eval "$(ssh-agent)"`, and {fix}'
+            yield f"{file} has a passphrase, for which nothing can ask here", fix
 
 
 def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
     """Return the failure if the log proves that the attempt has ended before the machine."""
-    if not ended.closed_tunnels:
+    if not ended.closed_tunnels or is_from_sshd(ended.before):
         return None
     log, kind, remedy = ended.before, Kind.OTHER, _try_by_hand(login)
     if _UNTRUSTED in log:
@@ -202,7 +296,7 @@ def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
     elif _DENIED.search(log):
         event, kind = "a hop refuses the login", Kind.DENIED
         remedy = _try_by_hand(login, "add your key there (`ssh-copy-id`) or renew your certificate")
-    elif _NO_CONNECTION.search(log) or ended.is_not_forwarded:
+    elif _no_answer(log) or ended.is_not_forwarded:
         event = "a hop does not answer"
         remedy = _try_by_hand(login, "start that hop if it is off, or check the route to it")
     elif _NO_PROGRAM.search(log):
@@ -211,7 +305,8 @@ def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
     else:
         return None
     problem = f"the proxy to {login.host} fails: {event} ({ended.words})"
-    return failure(problem, remedy, kind, at_bastion=True)
+    failed = failure(problem, remedy, kind, at_bastion=True)
+    return _with_unusable_key(failed, route.hops(login), log) if kind is Kind.DENIED else failed
 
 
 def _try_by_hand(login: Login, first: str = "correct your SSH configuration or proxy") -> Remedy:

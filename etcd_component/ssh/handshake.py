@@ -21,11 +21,7 @@ from etcd_component.ssh.openssh_logins import without_pin
 _DIAL_SECONDS: Final = 5
 _SECONDS: Final = 40
 """The launcher gives a proxy 15 s more than a direct connection."""
-_OPTIONS: Final = (
-    "-oPreferredAuthentications=none",
-    "-oNoHostAuthenticationForLocalhost=no",
-    "-oUpdateHostKeys=no",
-)
+_OPTIONS: Final = ("-oPreferredAuthentications=none", "-oUpdateHostKeys=no")
 _PRESENTED: Final = re.compile(
     r"^debug1: Server host (?:key|certificate): (\S+?)(?:-cert-v01@openssh\.com)? (SHA256:[\w+/]+)"
     r"(?:.* CA \S+ (SHA256:[\w+/]+) valid)?",
@@ -51,7 +47,10 @@ def verified(login: Login) -> Verified | None:
 
     The login's host keys are trusted. If it has none, the person's configuration decides.
     """
-    log, _ = _connect(login, "-oLogLevel=DEBUG1", own_trust=not login.host_key)
+    # With a file of its own, the log of a proxy cannot pass for that of the machine.
+    with tempfile.NamedTemporaryFile(dir=launcher.own_directory()) as file:
+        _connect(login, "-oLogLevel=DEBUG1", f"-E{file.name}", own_trust=not login.host_key)
+        log = _read(Path(file.name))
     presented = _PRESENTED.search(log)
     if not presented or _VERIFIED not in log:
         return None
@@ -64,22 +63,21 @@ def offered(login: Login, key_type: str = "") -> tuple[str, str]:
     It is the key that a login with a pin of `key_type` is shown.
     """
     # With an Ed25519 key in known_hosts, or with none, `ssh` keeps its default order.
-    algorithms = "-ssh-dss"
+    # SHA-1 comes last, and a login accepts it only if the person allows it.
+    algorithms = f"+{RSA}"
     if key_type in (*HOST_KEY_TYPES[1:], RSA):
         types = sorted((*HOST_KEY_TYPES, RSA), key=lambda each: each != key_type)
         plain = ",".join(types).replace(RSA, "rsa-sha2-512,rsa-sha2-256").split(",")
-        algorithms = ",".join(f"{each}-cert-v01@openssh.com,{each}" for each in plain)
+        algorithms = ",".join(f"{each}-cert-v01@openssh.com,{each}" for each in (*plain, RSA))
     log, learned = _connect(without_pin(login), f"-oHostKeyAlgorithms={algorithms}")
     key = re.search(r"^node (\S+ \S+)", learned, re.MULTILINE)
     return key[1] if key else "", log
 
 
-def _connect(login: Login, option: str, *, own_trust: bool = False) -> tuple[str, str]:
+def _connect(login: Login, *more: str, own_trust: bool = False) -> tuple[str, str]:
     """Return the log of `ssh` and its proxies, and the launcher's known_hosts afterwards."""
     with tempfile.TemporaryDirectory(dir=launcher.own_directory()) as name:
-        log, known = Path(name, "log"), Path(name, "node.known")
-        # With a file of its own, the log of a proxy cannot pass for that of the machine.
-        options = *_OPTIONS, option, f"-E{log}"
+        options = *_OPTIONS, *more
         argv = launcher.for_command(login, _DIAL_SECONDS, options=options, learn=Path(name))
         process = subprocess.Popen(
             [*argv, *["pin=own"] * own_trust, "exit 0"],
@@ -94,10 +92,7 @@ def _connect(login: Login, option: str, *, own_trust: bool = False) -> tuple[str
         except subprocess.TimeoutExpired:
             client.end(process)
             raise InspectionError(f"ssh timed out after {_SECONDS} s") from None
-        if own_trust or login.host_key:
-            return _read(log), ""
-        *of_proxies, last = printed.decode(errors="replace").splitlines(keepends=True) or [""]
-        return "".join([*of_proxies, _read(log), last]), _read(known)
+        return printed.decode(errors="replace"), _read(Path(name, "node.known"))
 
 
 def _read(file: Path) -> str:

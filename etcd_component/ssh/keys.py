@@ -2,19 +2,16 @@
 
 import re
 import shlex
-import socket
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
 from etcd_component.model.text import decode, pasted_file, trimmed
-from etcd_component.ssh import client, key_format, paths, tools
+from etcd_component.ssh import client, identities, key_format, paths
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 
-DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
-"""The files below `~/.ssh` that `ssh` tries by default."""
 _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 
 _MAX_AUTH_TRIES = 6
@@ -71,10 +68,12 @@ def named_keys(
 
 def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
     """The keys of the agent, unless this private key is known not to be among them."""
-    held = _agent_keys(agent_socket) if agent_socket else ()
+    held = identities.agent_keys(agent_socket) if agent_socket else ()
     if not held:
         return None
-    wanted = key_format.fingerprint_of_private(text) or (_fingerprint(file) if file else None)
+    wanted = key_format.fingerprint_of_private(text) or (
+        identities.fingerprint(file) if file else None
+    )
     if wanted and wanted not in held:
         return None
     if wanted in held[:_MAX_AUTH_TRIES]:
@@ -104,12 +103,14 @@ def default_keys(
     Raises LoginError if there is no key.
     """
     configured = host_config.identity_files
-    files = configured or tuple(home / ".ssh" / name for name in DEFAULT_IDENTITIES)
+    files = identities.files(host_config, home)
     agent, findings = None, list[tuple[str, str]]()
     with collect_findings(findings):
         agent = _agent_of(host_config, agent_socket)
-    agent_keys = _agent_keys(agent) if agent else ()
-    other_files = [file for file in files if not agent_keys or _fingerprint(file) not in agent_keys]
+    agent_keys = identities.agent_keys(agent) if agent else ()
+    other_files = [
+        file for file in files if not agent_keys or identities.fingerprint(file) not in agent_keys
+    ]
     agent_has_file = len(other_files) < len(files)
     uses_agent = agent_keys and (agent_has_file or not host_config.identities_only)
     keys = []
@@ -147,7 +148,7 @@ def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
     configured = host_config.identity_agent
     if configured in {None, AGENT_VARIABLE, agent_socket}:
         return agent_socket
-    if configured == "none" or not agent_answers(str(configured)):
+    if configured == "none" or not identities.agent_answers(str(configured)):
         return None
     raise LoginError(
         f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
@@ -202,31 +203,3 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
         # The provider refuses an unencrypted key with a passphrase.
         passphrase = None
     return Key(text.strip() + "\n", passphrase, name)
-
-
-def agent_answers(path: str) -> bool:
-    """Whether an agent listens on the socket."""
-    with socket.socket(socket.AF_UNIX) as agent:
-        agent.settimeout(1)
-        try:
-            agent.connect(path)
-        except OSError:
-            return False
-    return True
-
-
-def _agent_keys(path: str) -> tuple[str, ...]:
-    """The fingerprints of an agent's keys, in its order."""
-    result = tools.run("ssh-add", "-l", SSH_AUTH_SOCK=path)
-    return tuple(_fingerprints(result.stdout) if result.returncode == 0 else ())
-
-
-def _fingerprint(file: Path) -> str | None:
-    public = file.with_name(f"{file.name}.pub")
-    result = tools.run("ssh-keygen", "-l", "-f", str(public if paths.exists(public) else file))
-    return next(_fingerprints(result.stdout), None)
-
-
-def _fingerprints(output: str) -> Iterator[str]:
-    """The fingerprints in lines such as `256 SHA256:… comment (ED25519)`."""
-    return (fields[1] for fields in map(str.split, output.splitlines()) if len(fields) > 1)

@@ -21,8 +21,9 @@ the same for every person, so later releases must go on reading it.
 | `options` | options of `ssh` without blanks, which outrank the launcher's |
 | `learn` | a directory that gets the host keys; the run shares nothing and has one attempt |
 
-With an empty line it only logs in, and prints the socket of the shared connection. A line that
-begins with sudo runs in root's home, and without sudo if the person logs in as root.
+With an empty line it only logs in, and prints two lines: the socket of the shared connection, and
+the `ControlPath` of its hops. A line that begins with sudo runs in root's home, and without sudo if
+the person logs in as root.
 """
 
 import os

@@ -31,8 +31,21 @@ unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
 found() { case $1 in \~/*) set -- "${HOME:-~}/${1#??}" ;; esac; [ ! -e "$1" ] || printf %s "$1"; }
 _key=${_key:+$(found "$_key")} _via_key=${_via_key:+$(found "$_via_key")}
 
-# ssh passes this file on to the hops of a ProxyJump, but none of its options. The first value of a keyword counts.
-printf 'Include "%s"\n' "$_work/first" "${HOME:-~}/.ssh/config" /etc/ssh/ssh_config "$_work/last" "$_work/share" >"$_work/config"
+# Without a configuration in HOME, take the home that passwd names, as ssh does.
+find_home() {
+	_home=${HOME:-} _me=''
+	[ ! -e "$_home/.ssh/config" ] || return
+	_me=$(id -un)
+	case $_me in '' | *[!A-Za-z0-9._@-]*) return ;; esac
+	eval "_home=~$_me"
+}
+# configure [SYSTEM_FILE]: ssh passes this file on to the hops of a ProxyJump, but none of its options.
+# The first value of a keyword counts.
+configure() {
+	printf 'Include "%s"\n' "$_work/first" "${_home:-~}/.ssh/config" "$@" "$_work/last" "$_work/share" >"$_work/config"
+}
+find_home
+configure /etc/ssh/ssh_config
 # ProxyJump would refuse a bastion that is the machine itself. The variable keeps the command equal in all runs.
 export ETCD_SSH_BASTION="$_work/bastion"
 _jump="-oProxyCommand=ssh -F \$ETCD_SSH_BASTION ${_via_port:+-p $_via_port }-W '[%h]:%p' -- '$_via'"
@@ -41,62 +54,101 @@ dial() { $_detached ssh -F "$_work/config" ${_port:+-p "$_port"} ${_user:+-l "$_
 # ssh waits for a `Match exec` without a limit. Under timeout alone, one that reads from the terminal would be stopped.
 _limit='setsid timeout 30'
 { command -v setsid && command -v timeout; } >/dev/null || _limit=''
-look() {
+resolve() {
 	# With a pipe in place of the file, this shell would wait for ssh after a signal too.
 	(_detached=$_limit && dial -TG -- "$_host") </dev/null >"$_work/seen" 2>"$_work/log" && _seen=$(cat "$_work/seen") && return
 	# BusyBox's timeout has the second status.
 	case $? in 124 | 143) fail "a \`Match exec\` or a DNS lookup hangs in the SSH configuration of $_host" ;; esac
+	return 1
+}
+look() {
+	resolve && return
+	# An ssh with its own prefix, as Homebrew's, may not know a keyword of the distribution's file.
+	configure
+	resolve && return
 	cat "$_work/log" >&2
 	fail "the SSH configuration of $_host is invalid"
 }
 value() { printf '%s\n' "$_seen" | sed -n "s/^$1 //p"; }
 look
 # ssh's default is the local name, and ours is root. Only a second pass shows whether the configuration names a user.
-if [ -z "$_user" ] && _me=$(id -un) && [ "$_me" != root ] && [ "$(value user)" = "$_me" ]; then
+if [ -z "$_user" ] && _me=${_me:-$(id -un)} && [ "$_me" != root ] && [ "$(value user)" = "$_me" ]; then
 	printf 'Match final all\nUser root\n' >"$_work/last" && look && rm "$_work/last"
 	[ "$(value user)" = "$_me" ] || _user=root
 	look
 fi
 _user=$(value user) _relay=$(value 'proxy[jc][a-z]*')
 # A hop gets 10 s, so its failure is reported before this limit ends.
-[ -z "$_relay" ] || _seconds=$((_seconds + 15))
+_timeout=$_seconds
+[ -z "$_relay" ] || _timeout=$((_seconds + 15))
 
 # trust HOP NAME PIN: the options with which a hop is accepted only with its pinned host key.
 trust() {
+	# Each of these would skip the check. The second is Apple's.
+	echo NoHostAuthenticationForLocalhost=no
+	if_known nohostauthenticationforproxycommand=no gssapikeyexchange=no
 	[ "$3" != own ] || { echo StrictHostKeyChecking=yes && return; }
-	{ printf '%s\n' "$3" && grep -hs '^@revoked' "${HOME:-}/.ssh/known_hosts" /etc/ssh/ssh_known_hosts; } >"$_work/$1.known"
+	{ printf '%s\n' "$3" && grep -hs '^@revoked' "${HOME:-}/.ssh/known_hosts" "$_home/.ssh/known_hosts" /etc/ssh/ssh_known_hosts; } >"$_work/$1.known"
 	echo "${3:+StrictHostKeyChecking=yes} StrictHostKeyChecking=no HostKeyAlias=${2:-$1}" \
 		"UserKnownHostsFile=$_work/$1.known GlobalKnownHostsFile=/dev/null VerifyHostKeyDNS=no UpdateHostKeys=no" \
-		CheckHostIP=no HashKnownHosts=no NoHostAuthenticationForLocalhost=no
-	if_known gssapikeyexchange=no
+		CheckHostIP=no HashKnownHosts=no
+	# ssh prints KnownHostsCommand only where it is set. The other keyword came with it, in 8.5.
+	case $_seen in *hostbasedacceptedalgorithms* | *knownhostscommand*) echo KnownHostsCommand=none ;; esac
 	# This replaces a personal list that lacks the pin's type. Before 8.2, ssh would then no longer prefer that type.
-	case ${3:+$_seen} in *securitykeyprovider*) echo HostKeyAlgorithms=-ssh-dss ;; esac
-	case $_seen in *stdinnull* | *knownhostscommand*) echo KnownHostsCommand=none ;; esac
+	case ${3:+$_seen} in *securitykeyprovider*) host_key_algorithms "$1" "$3" ;; esac
+}
+# host_key_algorithms HOP PIN: the default list; for an RSA pin with SHA-1, if the person allows that for this hop.
+host_key_algorithms() {
+	_list=-ssh-dss
+	case $2 in *' ssh-rsa '*) allows_sha1 "$1" && _list=+ssh-rsa ;; esac
+	echo "HostKeyAlgorithms=$_list"
+}
+allows_sha1() {
+	case $1 in
+	node) printf '%s\n' "$_seen" ;;
+	*) $_limit ssh -F "$_work/config" -TG -- "$_via" </dev/null 2>/dev/null ;;
+	esac | grep -Eq '^hostkeyalgorithms (.*,)?ssh-rsa(,|$)'
 }
 # An older ssh refuses newer keywords, and IgnoreUnknown would displace the person's own.
 if_known() { for _option; do case $_seen in *"${_option%=*} "*) echo "$_option" ;; esac done; }
 for _option in $(trust node "$_name" "$_pin") ClearAllForwardings=yes ForwardAgent=no ForwardX11=no Tunnel=no \
-	PermitLocalCommand=no RemoteCommand=none SetEnv=ETCD_SSH=1 LogLevel=ERROR "ConnectTimeout=$_seconds" \
+	PermitLocalCommand=no RemoteCommand=none SetEnv=ETCD_SSH=1 LogLevel=ERROR "ConnectTimeout=$_timeout" \
 	$(if_known stdinnull=no sessiontype=default forkafterauthentication=no gssapidelegatecredentials=no channeltimeout=none); do
 	_forced="$_forced -o$_option"
 done
 
 # A connection is shared only among runs with the same pins, configuration and agent.
-socket() { _sum=$(echo "$* $_via_user $_via_key $_via_pin ${HOME:-} ${SSH_AUTH_SOCK:-}" | cksum) && echo "$_own/${_sum%% *}-%C"; }
-printf '%s\n' BatchMode=yes LogLevel=INFO ConnectTimeout=10 ServerAliveInterval=2 ServerAliveCountMax=30 "$(if_known stdinnull=no)" >"$_work/first"
-printf '%s\n' 'SendEnv -*' "ControlPath $(socket "$_relay")" >"$_work/last"
+socket() { _sum=$(echo "$* $_via_user $_via_key $_via_name $_via_pin ${HOME:-} ${SSH_AUTH_SOCK:-}" | cksum) && echo "$_own/${_sum%% *}-%C"; }
+printf '%s\n' BatchMode=yes LogLevel=INFO FingerprintHash=sha256 ConnectTimeout=10 ConnectionAttempts=1 \
+	ServerAliveInterval=2 ServerAliveCountMax=30 "$(if_known stdinnull=no)" >"$_work/first"
+_hops=$(socket "$_relay")
+printf '%s\n' 'SendEnv -*' "ControlPath $_hops" >"$_work/last"
 printf '%s\n' ControlMaster=auto ControlPersist=5 >"$_work/share"
 if [ -n "$_via" ]; then
 	# The person's own sharing would keep the connection for longer, and hide the host key from a first use.
 	# shellcheck disable=SC2046 # a list of words
-	printf '%s\n' "Match originalhost $_via" "Include $_work/share" ControlMaster=no ControlPersist=no "ControlPath $(socket "$_relay")" \
+	printf '%s\n' "Match originalhost $_via" "Include $_work/first $_work/share" ControlMaster=no ControlPersist=no "ControlPath $_hops" \
 		$(trust bastion "$_via_name" "$_via_pin") ${_via_user:+"User \"$_via_user\""} ${_via_key:+"IdentityFile \"$_via_key\""} \
 		'Match all' "Include $_work/config" "Match originalhost $_via" 'User root' >"$_work/bastion"
 fi
 _forced="-T $_forced -oControlPath=$(socket "$_name $_pin $_seen")"
-_where="$_user@$_host port $(value port)${_relay:+ through a proxy}"
-# Only at this level does every ssh report a closed proxy, which tells a hop's failure from the machine's.
-_level=${_relay:+-oLogLevel=INFO}
+where() {
+	printf %s "$_user@$_host port $(value port)${_relay:+ through a proxy}"
+}
+# Only at this level does every ssh show how far a login has come. launcher_log.py reads the lines that are kept.
+_level=-oLogLevel=DEBUG1
+essence() {
+	sed -e '/^debug1: Authenticating to /b' -e '/: banner line 0: /b' -e '/^debug[1-3]: /d' -e '/^\*\* /d' "$1" 2>/dev/null
+}
+# The shared connection of a hop does not tell why it has not forwarded, so ask on a new one.
+# Its other failures do not count, because the person's own connection to that hop may have needed a prompt.
+show_prohibition() {
+	case $_log in *'Session open refused'*) ;; *) return ;; esac
+	echo ControlPath=none >>"$_work/first"
+	_forced="-oControlPath=none -oConnectTimeout=$_seconds $_forced"
+	dial -- "$_host" 'exit 0' </dev/null >/dev/null 2>"$_work/log"
+	grep 'administratively prohibited' "$_work/log" >&2
+}
 
 # Log in first, so that a retry never repeats the line, and the shared connection holds none of its streams.
 if [ -n "$_learn" ]; then
@@ -110,17 +162,18 @@ elif ! dial -O check -- "$_host" </dev/null >/dev/null 2>&1; then
 		# shellcheck disable=SC2086,SC2030 # a list of words; only for this attempt
 		(_detached=${1:+$(command -v setsid)} _forced="$_level $_forced"; dial $_share -- "$_host" 'exit 0') </dev/null >/dev/null 2>"$_work/log"
 		[ $? = 255 ] || break
-		_log=$(cat "$_work/log")
+		_log=$(essence "$_work/log")
 		[ -z "$_relay" ] || _share='-oControlMaster=no -oControlPersist=no'
 		case $_pause${_relay:+ proxy }$_log in
 		last* | *'Permission denied ('* | *'Too many auth'* | *'Host key verif'* | ?' proxy '*'during banner'*)
-			printf '%s\n' "$_log" >&2 && fail "no login as $_where"
+			show_prohibition
+			printf '%s\n' "$_log" >&2 && fail "no login as $(where)"
 			;;
 		esac
 		rm -f "$_work/share" && sleep "$_pause"
 	done
 fi
-[ -n "$1" ] || { dial -G -- "$_host" | sed -n 's/^controlpath //p' && exit; }
+[ -n "$1" ] || { dial -G -- "$_host" | sed -n 's/^controlpath //p' && echo "$_hops" && exit; }
 
 # Root's line runs as in root's own login, so that no path on the machine depends on the person.
 _line=$1
@@ -134,14 +187,15 @@ rm -f "$_work/share"
 # shellcheck disable=SC2031 # the value from before the attempts
 _forced="$_options $_forced"
 # The state records a step's stderr, and ssh's warnings name personal files. So its log is shown only after a failure.
-[ -n "$_learn" ] || _forced="-E$_work/said $_forced"
+# A caller that chooses the level reads the log itself.
+case $_options in *LogLevel*) ;; *) _forced="-E$_work/said $_forced" ;; esac
 # Ctrl-C kills this shell alone. The subshell lets the line finish, and still cleans up.
 (
 	[ -n "$_learn" ] || trap 'rm -rf "$_work"' EXIT
 	dial -oControlMaster=no -oControlPersist=no -- "$_host" "$_before$_line"
 	_status=$?
 	[ $_status = 255 ] || exit $_status
-	[ -z "$_learn" ] || fail "no login as $_where"
-	cat "$_work/said" >&2
-	fail "the connection as $_where was lost"
+	essence "$_work/said" >&2
+	[ -z "$_learn" ] || fail "no login as $(where)"
+	fail "the connection as $(where) was lost"
 )

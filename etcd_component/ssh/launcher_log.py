@@ -19,7 +19,12 @@ _CLOSINGS: Final = (
 """What an `ssh` prints when its proxy ends. Depending on its version, it prints either or both.
 The pipe is broken if the proxy ends before `ssh` has written its first line."""
 _NO_FORWARDING: Final = re.compile(r"stdio forwarding (request )?failed", re.IGNORECASE)
-_NOISE: Final = re.compile(r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm")
+GREETED: Final = "debug1: Authenticating to "
+"""How the line begins that shows that an sshd has answered. Release 0.7 does not print it."""
+_NOISE: Final = re.compile(
+    r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm|^\*\* "
+    r"| line \d+: (Unsupported|Deprecated) option"
+)
 _LONGEST_QUOTE: Final = 300
 
 
@@ -54,8 +59,13 @@ class LauncherLog:
     @property
     def words(self) -> str:
         """The last lines that may name a cause, joined for a quotation."""
-        lines = (line.strip() for line in self.before.splitlines() if not _NOISE.search(line))
-        return "; ".join([*filter(None, lines)][-3:])[:_LONGEST_QUOTE].rstrip(".")
+        return quotation(self.before)
+
+
+def quotation(log: str) -> str:
+    """Return the last lines of a log of `ssh` that may name a cause, as one line."""
+    lines = (line.strip() for line in log.splitlines() if not _NOISE.search(line))
+    return "; ".join([*filter(None, lines)][-3:])[:_LONGEST_QUOTE].rstrip(".")
 
 
 def read(log: str) -> LauncherLog | None:
@@ -73,4 +83,5 @@ def own_error(log: str) -> str:
     *before, last = log.strip().splitlines() or [""]
     if not last.startswith(_OWN) or read(log):
         return ""
-    return last.removeprefix(_OWN) + (f" ({before[0].strip()})" if before else "")
+    cause = next(filter(None, map(quotation, before)), "")
+    return last.removeprefix(_OWN) + (f" ({cause})" if cause else "")

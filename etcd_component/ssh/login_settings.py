@@ -1,5 +1,6 @@
 """Logins from the inventory, the stack's settings and OpenSSH's configuration."""
 
+import os
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import asdict, dataclass, field, replace
@@ -213,12 +214,13 @@ class LoginSettings:
             pinned = self._once((bastion, of_bastion), partial(self._pinned, bastion, of_bastion))
             login = replace(login, bastion=pinned)
         if login.host_key or self.check_host_keys:
-            return self._trust(login).pinned(login, history)
+            return self._trust(login, history).pinned(login, history)
         return login
 
-    def _trust(self, login: Login) -> PersonalTrust:
+    def _trust(self, login: Login, history: History | None = None) -> PersonalTrust:
         own = self._host_config(login.host, login.port or None, login.user or None)
-        return PersonalTrust(own, self._known_hosts(own), not self.known_hosts, self.init_command)
+        files = self._known_hosts(own, history)
+        return PersonalTrust(own, files, not self.known_hosts, self.init_command)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
         read = partial(config.read_host_config, host, port=port, user=user, home=self.home)
@@ -283,7 +285,7 @@ class LoginSettings:
             raise LoginError(*refusal)
         if given or not self.check_host_keys:
             return given or None, ()
-        files = self._known_hosts(host_config)
+        files = self._known_hosts(host_config, history)
         known = [key for file in files for key in host_keys.known_keys(host_config, file)]
         # With any line for the host, even an unusable one, this is not its first use.
         may_learn = self.trust_on_first_use and history.is_complete
@@ -291,11 +293,17 @@ class LoginSettings:
             return history.host_key, ()
         return host_keys.select(host_config, known, files[0], bastion, self.init_command), known
 
-    def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
+    def _known_hosts(
+        self, host_config: HostConfig, history: History | None = None
+    ) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""
         if self.known_hosts:
             return [self.known_hosts]
-        user_files = host_config.known_hosts or (self.home / ".ssh" / "known_hosts",)
+        configured = host_config.known_hosts
+        # A first use needs no file, and the one that `ssh` ignores may have outdated lines.
+        if not (self.trust_on_first_use and history and history.is_complete):
+            configured = tuple(file for file in configured if file != Path(os.devnull))
+        user_files = configured or config.default_known_hosts(self.home)
         return [*user_files, *host_config.global_known_hosts]
 
     def _candidates(

@@ -120,7 +120,7 @@ class PersonalTrust:
 
     def _login_fix(self, login: Login) -> str:
         words = ["ssh", "-o", "StrictHostKeyChecking=ask"]
-        if not self.is_own:
+        if not self.is_own or self.config.discards_host_keys:
             words += ["-o", f'UserKnownHostsFile="{self.files[0]}"']
         words += ["-o", login.bastion.as_proxy] if login.bastion else []
         words += ["-p", str(login.port)] if login.port else []

@@ -6,7 +6,7 @@ from typing import Final
 
 from etcd_component.model.login import Login, Transport
 from etcd_component.ssh import failures, launcher_log
-from etcd_component.ssh.failures import Kind, open_port
+from etcd_component.ssh.failures import Failure, Kind, open_port
 
 _LOST: Final = re.compile(
     r"without exit status|connection (lost|closed|reset|timed out)|broken pipe|\bEOF\b",
@@ -52,6 +52,10 @@ def explanation(
         return text and f"{step}: " + text
     if _REFUSED.search(error):
         return f"{step}: {_PREVIEW}"
+    if f"ssh: rejected: {failures.PROHIBITED}" in own:
+        return f"{step}: " + _with_fix(
+            failures.of_prohibition("the bastion", address or "its machine", port)
+        )
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
         return ""
@@ -78,6 +82,10 @@ def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> 
         return (
             f"the machine {address} runs ({sign}), but " + failed.problem + f". Fix: {_MEND_PROXY}"
         )
+    return _with_fix(failed)
+
+
+def _with_fix(failed: Failure) -> str:
     return failed.problem + ". Fix: " + failed.remedy + f". {_AGAIN}"
 
 

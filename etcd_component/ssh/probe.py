@@ -52,9 +52,10 @@ def offered_key(hop: Login, key_type: str = "") -> str:
                 key = ssh_client.with_host_keys(login).host_key or ""
     if key:
         return key
+    ended = launcher_log.read(log)
     raise InspectionError(
         failures.of_login(login, log)
-        or log.strip().partition("\n")[0][:300].rstrip(".\r")
+        or launcher_log.quotation(ended.before if ended else log)
         or "no answer"
     )
 
@@ -92,7 +93,7 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     if failed:
         hop = login.bastion if failed.at_bastion else login
         mismatch = hop if failed.kind is Kind.HOST_KEY else None
-        is_denied = failed.kind is Kind.DENIED or not log.strip()
+        is_denied = failed.kind is Kind.DENIED or failures.is_from_sshd(log)
         return Answer(
             login, "", failed.problem, mismatch, is_denied, failed.remedy, failed.answered_by
         )

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.model.login import Login
+from etcd_component.model.login import OWN_PORT, OWN_USER, Login
 from etcd_component.ssh import config
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import LoginError
@@ -24,6 +24,16 @@ def first_proxy(login: Login) -> str:
         return ""
     own = own_or_declared(login)
     return own.jumps[0].host if own.jumps else own.proxy_command or ""
+
+
+def hops(login: Login) -> list[Login]:
+    """Return the stack's bastion, or else the hops of this person's ProxyJump."""
+    if login.bastion:
+        return [login.bastion]
+    return [
+        Login(jump.host, jump.port or OWN_PORT, jump.user or OWN_USER, transport=login.transport)
+        for jump in own_or_declared(login).jumps
+    ]
 
 
 def effective(login: Login) -> Login:

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Final, TextIO
 
 from etcd_component.model.login import Login
-from etcd_component.ssh import failures, launcher, paths, route
+from etcd_component.ssh import denials, failures, launcher, paths, route
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 
 LOGIN_SECONDS: Final = 9
@@ -44,6 +44,8 @@ class _Result:
     log: str = ""
     ended: float = 0
     dial_seconds: int = 0
+    hops: str = ""
+    """The `ControlPath` of the hops."""
 
 
 def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> Path:
@@ -62,6 +64,7 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
         # Otherwise each command that has waited for a silent machine would wait once more.
         has_just_failed = result.ended >= asked and result.dial_seconds >= dial_seconds
         if not (_is_open(result.socket) or (has_just_failed and not result.socket)):
+            denials.raise_recent(login)
             _remove_leftovers()
             with _after_first(proxy):
                 argv = [*launcher.for_command(login, dial_seconds), ""]
@@ -72,7 +75,9 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
                     raise InspectionError(
                         failures.of_silent_proxy(login, late) if proxy else late
                     ) from None
-            result = _Result("" if status else printed.strip(), log, time.time(), dial_seconds)
+            denials.note(login, log)
+            path, _, hops = ("" if status else printed.strip()).partition("\n")
+            result = _Result(path, log, time.time(), dial_seconds, hops)
             if has_lock:
                 file.truncate(0)
                 json.dump(asdict(result), file)
@@ -81,26 +86,41 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
     return Path(result.socket)
 
 
-def silence(login: Login, dial_seconds: int, directory: Path) -> str:
-    """Return the log of a new connection if that gets no answer; otherwise an empty text.
+def identity(login: Login) -> int | None:
+    """Return what tells the shared connection from its successor; None if there is none."""
+    with _file_of(login) as file, contextlib.suppress(OSError):
+        return os.stat(_read(file).socket).st_ino  # noqa: PTH116 - an empty Path would exist
+    return None
 
-    A shared connection outlives its machine by a minute. The new one offers no key, so it needs no
-    hardware key. It writes host keys to `directory`.
+
+def drop_if_dead(login: Login, seconds: float) -> None:
+    """Keep later runs from a shared connection, and those of its hops, if it does not answer.
+
+    `ssh` needs a minute to notice that, as after a change of the network. The runs that use the
+    connection already go on, because it may only be slow.
     """
-    options = ["-oPreferredAuthentications=none"]
-    argv = [*launcher.for_command(login, dial_seconds, "", options, directory), "exit 0"]
-    try:
-        status, _, log = _run(argv, dial_seconds + _PROXY_SECONDS + _GRACE_SECONDS)
-    except subprocess.TimeoutExpired:
-        return ""
-    return log if status and failures.is_unanswered(login, log) else ""
-
-
-def give_up(login: Login) -> None:
-    """Keep later runs from using a shared connection. Those that use it already go on."""
+    asked = identity(login)
     with _file_of(login) as file:
-        if path := _read(file).socket:
-            Path(path).unlink(missing_ok=True)
+        result = _read(file)
+    if asked is None or _answers(result.socket, seconds) or identity(login) != asked:
+        return
+    hops = launcher.own_directory().glob(Path(result.hops).name.replace("%C", "*"))
+    for path in (*hops, Path(result.socket)):
+        path.unlink(missing_ok=True)
+
+
+def _answers(path: str, seconds: float) -> bool:
+    """Return False if sshd neither opens nor refuses a session in time."""
+    # The ProxyCommand keeps `ssh` from falling back to a connection of its own.
+    argv = ["ssh", "-vTF", os.devnull, "-S", path, "-oProxyCommand=false", "node", "exit 0"]
+    try:
+        subprocess.run(
+            argv, stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=seconds
+        )
+    except subprocess.TimeoutExpired as expired:
+        # With a session, only the start files of the login are slow.
+        return b"master session id" in (expired.stderr or b"")
+    return True
 
 
 def kept_open(path: Path) -> socket.socket:
@@ -191,9 +211,9 @@ def _acquire(file: TextIO, kind: int, seconds: float) -> bool:
 
 
 def _remove_leftovers() -> None:
-    """Remove old locks, and the working directories of launchers that were killed."""
+    """Remove old locks and refusals, and the working directories of launchers that were killed."""
     own = launcher.own_directory()
-    for path in (*own.glob("*.lock"), *own.glob("run-*")):
+    for path in (*own.glob("*.lock"), *own.glob("*.denied"), *own.glob("run-*")):
         with contextlib.suppress(OSError):  # Another run may have been quicker.
             if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS:
                 if path.is_dir():

@@ -47,6 +47,7 @@ class OpenConnections:
 
 def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> None:
     try:
+        sharing.drop_if_dead(login, _DIAL_SECONDS)
         client = sharing.kept_open(sharing.log_in(login, _DIAL_SECONDS))
     except (OSError, InspectionError):
         return

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.lab import cache
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login, Transport
 from etcd_component.ssh import launcher
 from tests import sshd
@@ -41,6 +42,8 @@ def configure(tmp_path, folder, server, monkeypatch):
     """A function that writes the person's configuration, in which every name is the server."""
     home = tmp_path / "a home"
     (home / ".ssh").mkdir(parents=True)
+    # Otherwise a further server would build the system of the nodes again, in the new home.
+    monkeypatch.setenv("XDG_CACHE_HOME", str(cache.cache_home().parent))
     monkeypatch.setenv("HOME", str(home))
     monkeypatch.delenv("SSH_AUTH_SOCK", raising=False)
     (home / "known").write_text(f"* {public(folder / 'signed')}\n")

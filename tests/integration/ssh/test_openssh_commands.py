@@ -132,12 +132,15 @@ def test_a_login_removes_only_old_leftovers(configure, login):
 
 @contextlib.contextmanager
 def cable(port):
-    """Give a port that leads to this one, and an event after which it passes nothing on."""
-    cut, ends = threading.Event(), []
+    """Give a port that leads to this one, and a function after which it passes nothing on."""
+    ends, dead = [], [0]
+
+    def cut(*, for_good=True):
+        dead[0] = float("inf") if for_good else len(ends)
 
     def copy(source, target):
         with contextlib.suppress(OSError):
-            while (data := source.recv(65536)) and not cut.is_set():
+            while (data := source.recv(65536)) and ends.index(source) >= dead[0]:
                 target.sendall(data)
 
     def serve():
@@ -164,7 +167,7 @@ def test_a_machine_that_dies_under_a_shared_connection_is_silent(
     with cable(server.port) as (port, cut), client.prepared(login, dial_seconds=1) as node:
         configure(f"Port {port}")
         shared = sharing.log_in(login, NEVER, NEVER)
-        cut.set()
+        cut()
         monkeypatch.setattr(client, "_START_SECONDS", 0)
         status, _, log = client.run_command(node, "true", b"", NEVER)
         assert not shared.exists()
@@ -172,11 +175,52 @@ def test_a_machine_that_dies_under_a_shared_connection_is_silent(
     assert (kind_of(reason), "timed out" in reason) == (None, True)
 
 
+@pytest.mark.parametrize("way", ["direct", "jump", "bastion"])
+def test_commands_leave_a_dead_shared_connection_and_run_once(
+    configure, login, server, folder, tmp_path, monkeypatch, way
+):
+    answers, runs = sharing._answers, folder / f"runs-{way}"
+    monkeypatch.setattr(sharing, "_answers", lambda path, _: answers(path, 1))
+    login = replace(login, bastion=replace(login, host="one") if way == "bastion" else None)
+    (script := tmp_path / "script").write_text(f"echo ran >>{runs}")
+
+    def run(stdin):
+        with client.prepared(login) as node:
+            if stdin:
+                return client.run_command(node, "sh -s", stdin, NEVER)[0]
+            process = client.start_command(node, "sh -s")
+            process.communicate(script.read_bytes(), NEVER)
+            return process.returncode
+
+    # By itself, `ssh` must not end the connection.
+    patient = launcher.script().replace("CountMax=30", "CountMax=9999")
+    monkeypatch.setattr(launcher, "script", lambda: patient)
+    with cable(server.port) as (port, cut), script.open("rb") as file, ThreadPoolExecutor() as pool:
+        first = "node" if way == "direct" else "one"
+        configure(f"{JUMP * (way == 'jump')}Host {first}\nPort {port}")
+        sharing.log_in(login, NEVER, NEVER)
+        cut(for_good=False)
+        assert {*pool.map(run, [script.read_bytes(), script.read_bytes(), file, None])} == {0}
+        assert step(login, f"cat {runs}").stdout == "ran\n" * 4
+
+
+def test_a_step_alone_outlasts_a_dead_shared_connection(configure, login, server, monkeypatch):
+    brief = launcher.script().replace("CountMax=30", "CountMax=1")
+    with cable(server.port) as (port, cut):
+        configure(f"Port {port}")
+        with monkeypatch.context() as first:
+            first.setattr(launcher, "script", lambda: brief)
+            sharing.log_in(login, NEVER, NEVER)
+        cut(for_good=False)
+        assert step(login, "cat", "input").stdout == "input"
+
+
 def test_a_slow_start_is_no_silence(configure, login, monkeypatch):
     monkeypatch.setattr(client, "_START_SECONDS", 0)
     with client.prepared(login) as node:
-        assert client.run_command(node, "cat", b"input", NEVER) == (0, "input", "")
-        assert sharing.silence(login, NEVER, node.directory) == ""
+        first = client.run_command(node, "sh -s", b"echo $SSH_CONNECTION", NEVER)
+        sharing.drop_if_dead(login, NEVER)
+        assert first == (0, step(login, "printenv SSH_CONNECTION").stdout, "")
         # The limit begins after the check for silence, so the command must outlast any check.
         with pytest.raises(InspectionError, match="timed out"):
             client.run_command(node, "while echo; do sleep 1; done", b"", 0.5)

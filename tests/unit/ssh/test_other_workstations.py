@@ -42,7 +42,7 @@ def test_sudoers_lines_escape_the_login():
 
 def test_the_socket_of_another_agent_needs_openssh(tmp_path, monkeypatch):
     socket = tmp_path / "Group Containers"
-    monkeypatch.setattr(keys, "agent_answers", lambda _: True)
+    monkeypatch.setattr(keys.identities, "agent_answers", lambda _: True)
     host = HostConfig("n", "n", 22, None, identity_agent=str(socket))
     with pytest.raises(LoginError) as error:
         keys.default_keys(host, None, tmp_path, None)

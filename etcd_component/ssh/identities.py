@@ -1,0 +1,68 @@
+"""The key files that `ssh` tries, and which of them an agent holds."""
+
+import contextlib
+import os
+import socket
+from collections.abc import Iterator
+from pathlib import Path
+
+from etcd_component.ssh import config, key_format, paths, tools
+from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
+from etcd_component.ssh.errors import LoginError
+
+DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
+"""The files below `~/.ssh` that `ssh` tries by default."""
+
+
+def files(host_config: HostConfig, home: Path) -> tuple[Path, ...]:
+    """Return the configured key files of a host, or else the default ones. They need not exist."""
+    folder = config.home_with(home, *DEFAULT_IDENTITIES) / ".ssh"
+    return host_config.identity_files or tuple(folder / name for name in DEFAULT_IDENTITIES)
+
+
+def running_agent(host_config: HostConfig) -> str:
+    """Return the socket of the agent that `ssh` uses for a host; empty if none answers."""
+    path = host_config.identity_agent or AGENT_VARIABLE
+    path = os.environ.get(path, "") if path == AGENT_VARIABLE else path
+    return path if path and agent_answers(path) else ""
+
+
+def locked(host_config: HostConfig, key_file: str) -> Path | None:
+    """Return the first key file whose passphrase `ssh` lacks. `key_file` is the stack's."""
+    own = paths.program_directory() / os.path.expanduser(key_file)  # noqa: PTH111 - never raises
+    agent = running_agent(host_config)
+    for file in filter(paths.is_file, (own, *files(host_config, Path.home()))):
+        with contextlib.suppress(OSError, LoginError):
+            is_encrypted = key_format.is_encrypted(file.read_text("ascii", "replace"))
+            if is_encrypted and not (agent and fingerprint(file) in agent_keys(agent)):
+                return file
+    return None
+
+
+def agent_answers(path: str) -> bool:
+    """Whether an agent listens on the socket."""
+    with socket.socket(socket.AF_UNIX) as agent:
+        agent.settimeout(1)
+        try:
+            agent.connect(path)
+        except OSError:
+            return False
+    return True
+
+
+def agent_keys(path: str) -> tuple[str, ...]:
+    """The fingerprints of an agent's keys, in its order."""
+    result = tools.run("ssh-add", "-l", SSH_AUTH_SOCK=path)
+    return tuple(_fingerprints(result.stdout) if result.returncode == 0 else ())
+
+
+def fingerprint(file: Path) -> str | None:
+    """The fingerprint of a key file, if that shows without its passphrase."""
+    public = file.with_name(f"{file.name}.pub")
+    result = tools.run("ssh-keygen", "-l", "-f", str(public if paths.exists(public) else file))
+    return next(_fingerprints(result.stdout), None)
+
+
+def _fingerprints(output: str) -> Iterator[str]:
+    """The fingerprints in lines such as `256 SHA256:… comment (ED25519)`."""
+    return (fields[1] for fields in map(str.split, output.splitlines()) if len(fields) > 1)
