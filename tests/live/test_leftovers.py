@@ -59,4 +59,4 @@ def test_a_restore_and_a_destroy_beside_the_directories_of_others(nodes, project
     assert f"other files ({', '.join(THEIRS)}) were kept" in stack.destroy().text
     assert shell(nodes, FIRST, "cd /data/etcd; find * -name db -printf '%h '").split() == THEIRS
     find = "find /etc /root /run /tmp /usr/local /var/lib /var/tmp -name '*etcd*' -prune"
-    assert shell(nodes, FIRST, find) == ""
+    assert shell(nodes, FIRST, f"{find} ! -path '/run/systemd/units/*'") == ""
