@@ -230,8 +230,9 @@ def test_new_rules_need_no_restart_and_invalid_rules_are_refused(
     assert machine.preflight().returncode == 0
     machine.claim()
     machine.configure(one=RULES)
+    machine.shell(f"cp -a {DATA}/data {DATA}/data.bak")
     machine.run_ok("uninstall", "--owner", OURS, "--remove-data")
-    assert machine.shell(f"ls -d {DATA} 2>/dev/null; :") in ("", DATA)
+    assert machine.shell(f"ls -A {DATA}; rm -r {DATA}") == "data.bak"
 
 
 @pytest.mark.slow
