@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Final
 
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh import failures, launcher_log
+from etcd_component.ssh import failures, launcher_log, sudoers
 from etcd_component.ssh.failures import Failure, Kind, open_port
 
 _LOST: Final = re.compile(
@@ -30,6 +30,10 @@ _LAUNCHER_FAILED: Final = "exit status 255"
 _AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
 _MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that machine. {_AGAIN}"
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
+_NO_EXEC: Final = (
+    "it could not start a program, for which noexec in sudoers is one cause;"
+    " `etcd-cluster preflight` checks that, and shows the fix"
+)
 
 
 def explanation(
@@ -50,12 +54,8 @@ def explanation(
     if own.endswith(_LAUNCHER_FAILED):
         text = _of_launcher(address, error.partition("\n")[2], sign_of_life)
         return text and f"{step}: " + text
-    if _REFUSED.search(error):
-        return f"{step}: {_PREVIEW}"
-    if f"ssh: rejected: {failures.PROHIBITED}" in own:
-        return f"{step}: " + _with_fix(
-            failures.of_prohibition("the bastion", address or "its machine", port)
-        )
+    if cause := _of_login(error):
+        return f"{step}: {cause}"
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
         return ""
@@ -65,6 +65,14 @@ def explanation(
         mend = f"{open_port(port)}. {_AGAIN}"
         return f"{step}: the bastion {_CLOSED}. Fix: start it if it is off; otherwise {mend}"
     return f"{step}: {_of_machine(address, port, sign_of_life(address), is_silent=is_silent)}"
+
+
+def _of_login(error: str) -> str:
+    if _REFUSED.search(error):
+        return _PREVIEW
+    # The installed agent takes a Python that it may not start for a missing one.
+    is_stopped = sudoers.NO_EXEC.search(error) or "has no working Python" in error
+    return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
 
 def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
