@@ -123,6 +123,12 @@ class PatroniView:
         reading = self.reading
         return [] if reading.is_stale else [each for each in reading.scopes if each.is_live]
 
+    @property
+    def in_use(self) -> list[Scope]:
+        """Return the live scopes, and the paused ones, whose PostgreSQL runs without Patroni."""
+        scopes = () if self.reading.is_stale else self.reading.scopes
+        return [each for each in scopes if each.is_live or each.is_paused]
+
 
 @dataclass(frozen=True, slots=True)
 class LoginsView:

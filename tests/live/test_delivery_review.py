@@ -69,5 +69,15 @@ def test_a_member_that_hosts_lacks_keeps_its_login_in_a_pause(pair, project, con
         story.up(etcd_accept_demotion=[], **story.changed(hosts=pair.addresses))
         story.assert_replaced(former)
         pair.wait_for_contact()
-        pair.wait_until(lambda: len(pair.members_in_etcd()) == 2, "both members in etcd")
+
+        leader, etcdctl = pair.leader, connect(stack)
+        pair.run_on_both("systemctl stop patroni")
+        pair.wait_until(
+            lambda: not etcdctl("get", "--prefix", "/pg/main/members/").strip(), "expiry"
+        )
+        stack.edit(etcd_clients={})
+        assert "A pause only defers" in stack.up(check=False).text
+        story.undo()
+        pair.start_patroni()
+        pair.assert_replicating(leader)
         assert "Success" in pair.patronictl("resume", "--wait")

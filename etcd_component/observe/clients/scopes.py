@@ -36,7 +36,7 @@ def view(
     with_users: bool = False,
     with_alarms: bool = False,
 ) -> PatroniView:
-    """Do the same as `read`. `with_users` adds etcd's users and roles if a scope is live."""
+    """Do the same as `read`. `with_users` adds etcd's users and roles if a scope is in use."""
     try:
         cluster = desired.formed(record)
     except ReportedError as error:
@@ -48,7 +48,7 @@ def view(
         seen = PatroniView(reader.read(scopes.hints(cluster), leases=leases))
         if with_alarms and seen.reading.scopes:
             seen = replace(seen, alarms=reader.alarms())
-        if not (with_users and seen.live):
+        if not (with_users and seen.in_use):
             return seen
         try:
             access = reader.users_and_roles()

@@ -34,17 +34,15 @@ _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNIN
 
 
 def needs_look(plan: ClusterPlan) -> bool:
-    """Tell whether the edit ends something that the servers may use, whether or not they do."""
+    """Tell whether the edit ends something that the servers may use, without waiting for them."""
     has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
     ends_login = any(
         each.need in _END_LOGINS
         and table.PATRONI in (each.by_hand if each.need in _HELD else each.kinds)
         for each in plan.client_needs
     )
-    may_matter = ((has_patroni and ends_login) or lockouts.are_foreseen(plan)) and endings.may_wait(
-        plan
-    )
-    return may_matter or bool(endings.planned(plan))
+    may_matter = (has_patroni and ends_login) or lockouts.are_foreseen(plan)
+    return (may_matter and endings.may_wait(plan)) or bool(endings.planned(plan))
 
 
 def refusals(stack: StackPlan) -> Iterator[Problem]:

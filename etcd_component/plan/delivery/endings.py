@@ -49,7 +49,14 @@ def planned(plan: ClusterPlan) -> list[Ending]:
 
 def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
     """Tell whether a change of TLS may cut off a paused scope, as it may without `hosts`."""
-    return not (coverage.delivering(plan, prefix) and planned(plan))
+    had_hosts = any(
+        each.kind == PATRONI and prefix.startswith(each.permission.key) and not each.delivery
+        for each in plan.cluster.settings.clients
+        if each.name in plan.previous.deliveries
+    )
+    trust = plan.pki.trust
+    ends_files = trust.changes_signer or trust.removed or coverage.revoked_at_once(plan)
+    return not (ends_files and (had_hosts or coverage.delivering(plan, prefix)))
 
 
 def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:

@@ -133,8 +133,8 @@ def without_successor(
         return []
     found = [*_of_keys(handover.keys, reading)]
     for scope in scopes_of(PATRONI, handover.keys, reading):
-        if scope.servers and not scope.prefix.startswith(keys):
-            members = join_words(map(member_title, scope.servers))
+        if (scope.servers or scope.is_paused) and not scope.prefix.startswith(keys):
+            members = join_words(map(member_title, scope.servers)) or "its paused servers"
             text = f"scope {scope.name} may still use {handover.client} on {members}"
             fix = f"declare a client with `hosts` for {scope.prefix}"
             found.append(_obstacle("", Reason.UNLISTED, text, fix, scope.prefix))

@@ -175,24 +175,28 @@ def _is_rescue(plan: ClusterPlan) -> bool:
 def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     seen, commands = stack.observed.patroni.get(plan.cluster.name), ClientCommands.of(stack, plan)
     found: dict[Risk, list[Scope]] = defaultdict(list)
-    if seen and seen.live and not _is_rescue(plan):
+    if seen and seen.in_use and not _is_rescue(plan):
         common = {
             each: [*connections.risks(plan, commands, is_delivered=each)] for each in (False, True)
         }
         servers = early_edits.Evidence(stack, plan)
         users = logins.Logins(plan, seen, commands, servers) if logins.may_change(plan) else None
-        for scope in seen.live:
+        for scope in seen.in_use:
             of_users = users.risks(scope) if users else ()
             of_connections = common[bool(coverage.delivering(plan, scope.prefix))]
             for risk in (*settings.risks(plan, scope), *of_users, *of_connections):
-                found[risk].append(scope)
+                if scope.is_live or _ends_hosted_login(risk):
+                    found[risk].append(scope)
     return found
+
+
+def _ends_hosted_login(risk: Risk) -> bool:
+    return bool(risk.locked_out if isinstance(risk, Certain) else risk.unshown)
 
 
 def _exposed(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
     accepted = plan.cluster.settings.accept_demotion
-    ends_hosted_login = risk.locked_out if isinstance(risk, Certain) else risk.unshown
-    unprotected = (each for each in scopes if ends_hosted_login or not each.stays_paused)
+    unprotected = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
     return [each for each in unprotected if not is_accepted(each.prefix, accepted)]
 
 

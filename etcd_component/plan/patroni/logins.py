@@ -349,9 +349,12 @@ class Logins:
 
     def _hosted(self, scope: Scope, lost: Collection[str] = ()) -> tuple[str, ...]:
         """Return the members of a scope whose client has `hosts`, or had them before this edit."""
-        had_hosts = not self._plan.previous.deliveries.keys().isdisjoint(lost)
-        is_hosted = had_hosts or coverage.delivering(self._plan, scope.prefix)
-        return tuple(map(member_title, scope.servers)) if is_hosted else ()
+        former = (each for name, each in self._plan.previous.deliveries.items() if name in lost)
+        present = (each.delivery for each in coverage.delivering(self._plan, scope.prefix))
+        if not (deliveries := [*former, *filter(None, present)]):
+            return ()
+        hosts = sorted({server.address for each in deliveries for server in each.servers})
+        return tuple(map(member_title, scope.servers)) or tuple(hosts)
 
     def _easy_way(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
         """Recommend `hosts` if the same edit would then pass."""

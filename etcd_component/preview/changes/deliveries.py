@@ -32,6 +32,8 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
             yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")
+            if name in plan.pki.revocations.ending and not plan.delivery.handovers.of(name):
+                yield "a program that still uses them there is locked out"
 
 
 def mending(stack: StackPlan) -> Iterator[str]:

@@ -303,9 +303,15 @@ def test_only_an_acceptance_takes_the_login_of_hosts_away(clients):
     after, paused = used(clients=clients), served(paused=True)
     assert "patronictl pause" not in refusal(review(after))
     assert "A pause only defers" in refusal(review(after, paused))
+    assert refusal(review(after, served(paused=True, servers=())))
+    assert not refusal(review(after, served(servers=())))
     accepted = review(used(clients=clients, accept_demotion=("main",)), paused)
     assert not refusal(accepted)
     assert f"locked out on db1 ({FIRST}) and db2 ({SECOND})" in said(accepted)
+
+
+def test_a_pause_does_not_excuse_a_ca_that_goes_with_the_hosts():
+    assert not endings.pause_suffices(*review(used(**REMOVED), **SIGNED).clusters, "/pg/main/")
 
 
 def test_other_waivers_of_a_pause_stay():
@@ -394,6 +400,8 @@ def test_the_preview_names_files_and_reloads():
     assert sentences(edited(cert_generation=2)) == sentences(hosted(**BOTH)) == files
     assert re.match(f"{files}.*reloaded.*pending settings", sentences(edited(name="pg2")))
     assert "no new ones" in sentences(edited(delivery=None))
+    assert "locked out" not in sentences(edited(delivery=None))
+    assert "locked out" in sentences(used(clients=()))
 
 
 def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch):

@@ -140,4 +140,7 @@ def test_a_scope_that_no_successor_covers_keeps_the_former_client():
     (found,) = without_successor(handover, [HOSTED], reading, ())
     assert found.prefixes == ("/pg/b/",)
     assert not without_successor(handover, [HOSTED], reading, ["b"])
+    for paused in (False, True):
+        stopped = ScopesReading((served("b", servers=(), paused=paused),))
+        assert bool(without_successor(handover, [HOSTED], stopped, ())) == paused
     assert without_successor(handover, [], ScopesReading(error="timed out"), ())
