@@ -62,14 +62,31 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
     (tmp_path / "Makefile").write_text(
-        f"lint test test-whole test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
+        f"lint test test-whole test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
     )
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
     done = subprocess.run(
         [tmp_path / ".ci/run"], env=variables, capture_output=True, text=True, check=False
     )
-    assert sorted(done.stdout.split()) == ["lint", "test", "test-more", "test-whole"]
+    assert sorted(done.stdout.split()) == [
+        "lint",
+        "test",
+        "test-more",
+        "test-openssh",
+        "test-whole",
+    ]
     assert bool(done.returncode) == bool(failing)
+
+
+def test_the_tests_of_ssh_get_the_current_client(run, tmp_path):
+    scripts = {"dev/get-conda": f"echo {tmp_path}/new", "new/bin/ssh": 'echo current "$@"'}
+    (tmp_path / "new/bin").mkdir(parents=True)
+    for name, script in (scripts | {".venv/bin/python": 'ssh -V "$@"'}).items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    done = run("openssh")
+    assert done.stdout.startswith("current")
+    assert "tests/integration/ssh/test_launcher.py" in selected(done)
 
 
 def test_the_default_and_the_rest_are_every_file_once(run):
