@@ -11,14 +11,14 @@ import shutil
 import socket
 import subprocess
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import tools
 from etcd_component.ssh.errors import LoginError
-from etcd_component.ssh.paths import is_file
+from etcd_component.ssh.paths import exists, is_file
 
 DEFAULT_PORT = 22
 DEFAULT_USER = "root"
@@ -140,7 +140,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
 
     def paths(key: str, *, is_list: bool = False) -> tuple[Path, ...]:
         lines = settings.get(key, [])
-        texts = [text for line in lines for text in line.split()] if is_list else lines
+        texts = [text for line in lines for text in _split_paths(line)] if is_list else lines
         return tuple(_path(text, home, tokens) for text in texts if text not in _NO_FILE)
 
     def first(key: str) -> str | None:
@@ -288,6 +288,14 @@ def _path(text: str, home: Path, tokens: Mapping[str, str]) -> Path:
     text = _expand_tokens(text, tokens)
     text = re.sub(r"\$\{(\w+)\}", lambda name: os.environ.get(name[1], name[0]), text)
     return home / text[2:] if text.startswith("~/") else Path(text)
+
+
+def _split_paths(line: str) -> Iterator[str]:
+    """Split a list of files, which `ssh -G` prints without the quotes of a path with blanks."""
+    for text in re.split(r" (?=[/~%$])", line):
+        folder = Path(text).parent
+        is_one = exists(Path(text)) or (" " in str(folder) and exists(folder))
+        yield from [text] if is_one else text.split()
 
 
 def _agent(value: str, home: Path, tokens: Mapping[str, str]) -> str:

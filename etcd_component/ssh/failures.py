@@ -9,7 +9,7 @@ from enum import Enum, auto
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model.login import AUTHORITY, Login, host_and_port
-from etcd_component.ssh import identities, launcher_log, route
+from etcd_component.ssh import identities, launcher_log, paths, route
 from etcd_component.ssh.config import AGENT_VARIABLE
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
@@ -33,6 +33,8 @@ _ALGORITHM_KEYWORDS = {
 }
 _UNREADABLE_KEY = re.compile(r'^Load key "(.+)": (?!incorrect passphrase)([^\r\n]+)', re.MULTILINE)
 _NO_SIGNATURE = re.compile(r"signing failed[^\r\n]*")
+UNRESOLVED = "Could not resolve hostname"
+CHECK_NAME = "check your DNS, your VPN and the `Host` lines of ~/.ssh/config"
 PROHIBITED = "administratively prohibited"
 """The reason of an sshd that forbids a forwarding, in the words of OpenSSH and of Go."""
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
@@ -109,6 +111,8 @@ def open_port(port: int) -> str:
 
 def with_hint(log: str) -> str:
     """Add to an error of `ssh` what else rejects connections than a machine that is down."""
+    if UNRESOLVED in log:
+        return f"{log} ({CHECK_NAME})"
     if not _REJECTED.search(log):
         return log
     return f"{log} (a stopped sshd or a firewall, such as `ufw limit`, can cause that)"
@@ -135,7 +139,9 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         said = denied[0].strip().rstrip(".")
         problem = f"the bastion refuses the login: {said}" if bastion else said
         remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
-        return failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
+        failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
+        # Its log names only our copies of the keys.
+        return _with_unusable_key(failed, [bastion or login], "")
     if offer := _ONLY_RSA.search(log):
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
@@ -208,7 +214,8 @@ def _no_password(hop: Login) -> Remedy:
     copy = shlex.join(["ssh-copy-id", *_destination(hop, hop.user, hop.port)])
     words = (
         f"passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {hop.host},"
-        f" and run `{copy}`"
+        f" and run `{copy}`; if it asks for a second factor, exempt this login"
+        " (AuthenticationMethods)"
     )
     return by_hand(Action.OTHER, words)
 
@@ -271,15 +278,23 @@ def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]
         yield f"`ssh` cannot use {name} ({reason})", fix
     if unsigned := _NO_SIGNATURE.search(log):
         yield unsigned[0], "unlock your agent or security key, and confirm its request"
+    if "Too many authentication failures" in log:
+        fix = (
+            "make the right key the first IdentityFile in ~/.ssh/config, with `IdentitiesOnly yes`"
+        )
+        yield "`ssh` may not have come to the right key", fix
     for hop in hops:
         own = route.own_or_declared(hop)
-        if file := identities.locked(own, hop.key_file):
+        if file := identities.locked(hop, own):
             fix = f"run `ssh-add {shlex.quote(str(file))}`"
             if own.identity_agent not in {None, AGENT_VARIABLE}:
                 fix = f"add it to the IdentityAgent of {hop.host}, which is {own.identity_agent}"
             elif not identities.running_agent(own):
                 fix = f'start an agent with `eval "$(ssh-agent)"`, and {fix}'
             yield f"{file} has a passphrase, for which nothing can ask here", fix
+        if hop.key_file and not paths.exists(identities.of_stack(hop)):
+            fix = "put it there, or make your own key the IdentityFile in ~/.ssh/config"
+            yield f"the stack's key file {hop.key_file} is not on this machine", fix
 
 
 def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
@@ -327,7 +342,8 @@ def _own_key(login: Login, ended: LauncherLog) -> Remedy:
     words = (
         f"add your key with `{line}`. If you use a certificate, check with `ssh-keygen -L` that it"
         f" has not expired and names {ended.user}; if you use an agent, that `ssh-add -l` lists"
-        " the key among its first six"
+        " the key among its first six. If the key is there, see sshd's log (PermitRootLogin,"
+        " AllowUsers)"
     )
     if not login.user and ended.user == "root":
         words += f". To log in as another user, set `User` for {login.host} in ~/.ssh/config"
@@ -336,8 +352,9 @@ def _own_key(login: Login, ended: LauncherLog) -> Remedy:
 
 def _other_key(hop: Login) -> Remedy:
     words = Text(
-        "{agent}add the key to the authorized_keys of {user} on {address}; if the stack has another"
-        " user or key by now, run `{relogin}`{flags}",
+        "{passphrase}{agent}add the key to the authorized_keys of {user} on {address}; if the stack"
+        " has another user or key by now, run `{relogin}`{flags}",
+        passphrase="check the key's passphrase, or " if hop.private_key_passphrase else "",
         agent="check that `ssh-add -l` lists the key among its first six, or " if hop.agent else "",
         user=hop.user,
         address=hop.host,

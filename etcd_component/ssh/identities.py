@@ -6,6 +6,7 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 
+from etcd_component.model.login import Login
 from etcd_component.ssh import config, key_format, paths, tools
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
 from etcd_component.ssh.errors import LoginError
@@ -20,6 +21,11 @@ def files(host_config: HostConfig, home: Path) -> tuple[Path, ...]:
     return host_config.identity_files or tuple(folder / name for name in DEFAULT_IDENTITIES)
 
 
+def of_stack(login: Login) -> Path:
+    """Return where the launcher looks for the stack's key file; without one, a directory."""
+    return paths.program_directory() / os.path.expanduser(login.key_file)  # noqa: PTH111 - never raises
+
+
 def running_agent(host_config: HostConfig) -> str:
     """Return the socket of the agent that `ssh` uses for a host; empty if none answers."""
     path = host_config.identity_agent or AGENT_VARIABLE
@@ -27,16 +33,27 @@ def running_agent(host_config: HostConfig) -> str:
     return path if path and agent_answers(path) else ""
 
 
-def locked(host_config: HostConfig, key_file: str) -> Path | None:
-    """Return the first key file whose passphrase `ssh` lacks. `key_file` is the stack's."""
-    own = paths.program_directory() / os.path.expanduser(key_file)  # noqa: PTH111 - never raises
+def locked(login: Login, host_config: HostConfig) -> Path | None:
+    """Return the first key file that a login would offer if it had the passphrase."""
+    candidates = of_stack(login), *files(host_config, Path.home())
+    texts = {file: _read(file) for file in filter(paths.is_file, candidates)}
+    # The built-in transport looks at these files only if the stack gives it no other key.
+    if not login.uses_openssh and (
+        login.private_key_passphrase or login.private_key not in texts.values()
+    ):
+        return None
     agent = running_agent(host_config)
-    for file in filter(paths.is_file, (own, *files(host_config, Path.home()))):
-        with contextlib.suppress(OSError, LoginError):
-            is_encrypted = key_format.is_encrypted(file.read_text("ascii", "replace"))
-            if is_encrypted and not (agent and fingerprint(file) in agent_keys(agent)):
-                return file
+    encrypted = (file for file, text in texts.items() if key_format.is_encrypted(text))
+    with contextlib.suppress(LoginError):
+        held = agent_keys(agent) if agent else ()
+        return next((file for file in encrypted if fingerprint(file) not in held), None)
     return None
+
+
+def _read(file: Path) -> str:
+    with contextlib.suppress(OSError):
+        return file.read_text("ascii", "replace")
+    return ""
 
 
 def agent_answers(path: str) -> bool:

@@ -300,8 +300,10 @@ class LoginSettings:
         if self.known_hosts:
             return [self.known_hosts]
         configured = host_config.known_hosts
-        # A first use needs no file, and the one that `ssh` ignores may have outdated lines.
-        if not (self.trust_on_first_use and history and history.is_complete):
+        is_pinned = history and history.host_key and self.uses_openssh
+        may_learn = history and history.is_complete and self.trust_on_first_use
+        # These need no file in place of /dev/null, and one that `ssh` ignores may be outdated.
+        if not (is_pinned or may_learn):
             configured = tuple(file for file in configured if file != Path(os.devnull))
         user_files = configured or config.default_known_hosts(self.home)
         return [*user_files, *host_config.global_known_hosts]

@@ -29,6 +29,7 @@ KILLED: Final = "signal: killed"
 _LAUNCHER_FAILED: Final = "exit status 255"
 _AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
 _MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that machine. {_AGAIN}"
+_MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
 _NO_EXEC: Final = (
     "it could not start a program, for which noexec in sudoers is one cause;"
@@ -54,14 +55,15 @@ def explanation(
     if own.endswith(_LAUNCHER_FAILED):
         text = _of_launcher(address, error.partition("\n")[2], sign_of_life)
         return text and f"{step}: " + text
-    if cause := _of_login(error):
+    if cause := _of_login(error) or _of_forwarding(own, address, port):
         return f"{step}: {cause}"
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
         return ""
     if dialled := _DIALLED.search(own):
         address, port = address or dialled[1], int(dialled[2])
-    if _BASTION.search(own):
+    # A bastion that rejects the way to a machine has answered.
+    if _BASTION.search(own) and "ssh: rejected: " not in own:
         mend = f"{open_port(port)}. {_AGAIN}"
         return f"{step}: the bastion {_CLOSED}. Fix: start it if it is off; otherwise {mend}"
     return f"{step}: {_of_machine(address, port, sign_of_life(address), is_silent=is_silent)}"
@@ -75,6 +77,12 @@ def _of_login(error: str) -> str:
     return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
 
+def _of_forwarding(error: str, address: str, port: int) -> str:
+    if f"ssh: rejected: {failures.PROHIBITED}" not in error:
+        return ""
+    return _with_fix(failures.of_prohibition("the bastion", address or "its machine", port))
+
+
 def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
     if not (ended := launcher_log.read(log)):
         return ""  # The launcher's other errors explain themselves.
@@ -82,7 +90,10 @@ def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> 
     login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)
     failed = failures.of_login(login, log)
     if failed is None:
-        return _of_machine(address, ended.port, sign_of_life(address), is_silent=not ended.is_lost)
+        text = _of_machine(address, ended.port, sign_of_life(address), is_silent=not ended.is_lost)
+        if failures.UNRESOLVED in log:
+            return f"{ended.host} cannot be resolved: {failures.CHECK_NAME}. Otherwise {text}"
+        return f"{text}. {_MAY_FORBID}" if ended.ends_at_last_hop else text
     # Only a preview knows the pins, of which the stack's bastion has one too.
     if failed.kind is Kind.HOST_KEY or " for bastion " in log:
         return _PREVIEW

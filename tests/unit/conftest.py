@@ -47,6 +47,12 @@ def no_probes(monkeypatch):
 
 
 @pytest.fixture(autouse=True)
+def no_locked_keys(monkeypatch):
+    """The advice for a refused login would name the developer's own keys."""
+    monkeypatch.setattr(ssh.identities, "locked", lambda *_: None)
+
+
+@pytest.fixture(autouse=True)
 def no_signs_of_life(monkeypatch):
     """The search for them would connect to the made-up addresses of the tests."""
     monkeypatch.setattr(signs_of_life, "of_machine", lambda *_: "")

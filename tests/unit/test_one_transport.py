@@ -15,7 +15,7 @@ OTHER_CONNECTIONS = {
     "etcd_api/connection.py": ["address"],
     "observe/existing_etcd/running_etcd.py": ["(instance.node.address, instance.client_port)"],
     "resources/messages/reachability.py": ["(instance.node.address, instance.client_port)"],
-    "ssh/keys.py": ["path"],
+    "ssh/identities.py": ["path"],
     "ssh/sharing.py": ["str(path)"],
     "status/collect/signs_of_life.py": ["(address, port)"],
 }

@@ -408,7 +408,9 @@ def _go_text(error: BaseException) -> str:
     if isinstance(error, asyncssh.HostKeyNotVerifiable):
         return "ssh: host key mismatch"
     if isinstance(error, asyncssh.ChannelOpenError):
-        return f"ssh: rejected: {error.reason}"
+        is_forbidden = error.code == asyncssh.OPEN_ADMINISTRATIVELY_PROHIBITED
+        cause = "administratively prohibited" if is_forbidden else "connect failed"
+        return f"ssh: rejected: {cause} ({error.reason})"
     if isinstance(error, asyncssh.ConnectionLost) or (
         isinstance(error, OSError) and error.errno == errno.EPIPE
     ):

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.model.login import Login
-from etcd_component.ssh import client, denials, plugin_errors, probe, sharing
+from etcd_component.ssh import LoginSettings, client, denials, plugin_errors, probe, sharing
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status.collect import nodes
@@ -197,6 +197,36 @@ def test_a_key_with_a_passphrase_and_no_agent(login, own_key, agent, monkeypatch
     subprocess.run(["sh", "-c", advised], input=b"secret\n", start_new_session=True, check=True)
     assert not reason(login)
     assert reason(replace(login, user="nobody")).remedy.startswith("add your key")
+
+
+def test_the_builtin_transport_names_the_key_that_it_cannot_decrypt(own_key, make_key):
+    subprocess.run(["ssh-keygen", "-qpa1", "-Nsecret", "-f", own_key], check=True)
+    assert "check the key's passphrase" in reason(LoginSettings(passphrase="wrong").login("node"))
+    assert not reason(LoginSettings(passphrase="secret").login("node"))
+    with own_key.with_name("config").open("a") as file:
+        file.write(f"IdentityFile {make_key()}\n")
+    assert f"{own_key} has a passphrase" in reason(LoginSettings().login("node"))
+    assert "passphrase" not in reason(LoginSettings(private_key_file=make_key("own")).login("node"))
+
+
+def test_the_stacks_key_is_missing(login, own_key):
+    elsewhere, login = own_key.rename(Path.home() / "other"), replace(login, key_file="~/stack")
+    assert "~/stack is not on this machine; put it there" in reason(login)
+    elsewhere.rename(Path.home() / "stack")
+    assert not reason(login)
+
+
+def test_too_many_keys_before_the_right_one(configure, login, folder, other_sshd, make_key):
+    login, wrong = replace(login, port=other_sshd(MaxAuthTries="1")), f"IdentityFile {make_key()}"
+    configure(wrong)
+    assert reason(login).remedy.startswith("make the right key the first")
+    configure(f"IdentityFile {folder}/user\n{wrong}")
+    assert not reason(login)
+
+
+def test_a_second_factor(either, other_sshd):
+    port = other_sshd(AuthenticationMethods="publickey,password")
+    assert "second factor" in reason(replace(either, port=port))
 
 
 def test_a_key_that_ssh_ignores(login, own_key):

@@ -215,6 +215,17 @@ def test_a_step_alone_outlasts_a_dead_shared_connection(configure, login, server
         assert step(login, "cat", "input").stdout == "input"
 
 
+def test_a_connection_that_opens_a_session_is_not_dead(configure, login, monkeypatch):
+    shared, run = sharing.log_in(login, NEVER, NEVER), subprocess.run
+
+    def never_ends(argv, **options):
+        raise subprocess.TimeoutExpired(argv, NEVER, stderr=run(argv, **options).stderr)
+
+    monkeypatch.setattr(subprocess, "run", never_ends)
+    sharing.drop_if_dead(login, NEVER)
+    assert shared.exists()
+
+
 def test_a_slow_start_is_no_silence(configure, login, monkeypatch):
     monkeypatch.setattr(client, "_START_SECONDS", 0)
     with client.prepared(login) as node:

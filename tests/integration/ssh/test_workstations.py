@@ -120,12 +120,23 @@ def test_a_host_key_is_kept_where_ssh_keeps_none(configure, login, transport, no
     assert settings.login("node").host_key == login.host_key
 
 
-def test_a_first_use_ignores_the_known_hosts_that_ssh_ignores(configure, folder):
+def test_pins_and_first_uses_ignore_the_known_hosts_that_ssh_ignores(configure, login, folder):
     file = configure("UserKnownHostsFile /dev/null")
     file.with_name("known_hosts").write_text(f"* {public(folder / 'ca')}\n")
     for transport in Transport:
         settings = LoginSettings(trust_on_first_use=True, transport=transport)
         assert settings.login("node", history=History(is_complete=True)).lacks_host_key
+    settings, pinned = LoginSettings(transport=Transport.OPENSSH), History(host_key=login.host_key)
+    assert settings.login("node", history=pinned).host_key == login.host_key
+
+
+def test_known_hosts_may_have_a_blank_in_its_path(configure, login):
+    configure(f'UserKnownHostsFile "{Path.home()}/new" /second third')
+    assert config.own_config(login).known_hosts == (
+        Path.home() / "new",
+        Path("/second"),
+        Path("third"),
+    )
 
 
 def test_a_personal_hash_hides_no_fingerprint(configure, login, folder):

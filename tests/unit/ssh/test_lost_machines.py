@@ -82,6 +82,18 @@ def test_a_machine_whose_etcd_answers_is_not_called_dead(error):
     assert "dead-machine" not in text
 
 
+@pytest.mark.parametrize(
+    ("reason", "words"),
+    [
+        ("administratively prohibited (open failed)", "Fix: on the bastion, set `AllowTcpForw"),
+        ("connect failed (No route to host)", "the machine 10.0.0.1 does not answer"),
+    ],
+)
+def test_a_bastion_that_rejects_the_way_has_answered(reason, words):
+    error = f"proxy: after 10 failed attempts: ssh: rejected: {reason}"
+    assert words in plugin_errors.explanation("step", "10.0.0.1", 22, error, lambda _: "")
+
+
 def test_every_command_names_the_rate_limit():
     log = "ssh: connect to host node port 22: Connection refused"
     assert "`ufw limit`" in nodes.failure_reason(NODE.login, 255, log)

@@ -62,6 +62,30 @@ def test_a_machine_may_be_down(name):
     assert "dead-machine" not in explained(name, "it answers")
 
 
+def test_what_the_launcher_of_0_7_does_not_show_is_left_open():
+    closed = "\netcd-ssh: no login as root@node port 22\n"  # With a client from 9.5 on.
+    assert kind_of(failure_reason(LOGIN, 255, closed)) is None
+    assert "may forbid the way (AllowTcpForwarding" in explained("machine down behind a hop")
+
+
+def test_a_warning_of_a_new_client_is_not_quoted():
+    log = "** The server may need to be upgraded.\n" + LOGS["proxy exits"]
+    assert failure_reason(LOGIN, 255, log) == reason("proxy exits")
+
+
+def test_an_agent_that_does_not_sign_is_named():
+    log = 'sign_and_send_pubkey: signing failed for ED25519 "k" from agent: agent refused operation'
+    failed = failure_reason(LOGIN, 255, f"{log}\n{LOGS['denied']}")
+    assert failed.remedy.startswith("unlock your agent")
+
+
+def test_a_name_that_does_not_resolve_comes_before_a_dead_machine(monkeypatch):
+    log = "ssh: Could not resolve hostname node: unknown\netcd-ssh: no login as root@node port 22"
+    monkeypatch.setitem(LOGS, "no name", log)
+    assert (kind_of(reason("no name")), "your DNS" in reason("no name")) == (None, True)
+    assert explained("no name").startswith("step: node cannot be resolved")
+
+
 def test_an_opaque_proxy_proves_nothing():
     assert reason("proxy exits").kind is Kind.UNCLEAR
     assert "(the token has expired)" in explained("proxy exits")

@@ -41,7 +41,7 @@ CLOSED = "kex_exchange_identification: Connection closed by remote host\r\n"
         (255, "hop@gate: Permission denied (publickey).\n" + CLOSED, "of hop on gate"),
         (255, "Received disconnect: Too many authentication failures", "authorized_keys"),
         (255, "ssh: connect to host gate port 22: No route\n" + CLOSED, "start the bastion gate"),
-        (255, "", "log of sshd"),
+        (255, "debug1: Authenticating to 10.10.10.12:22 as 'root'", "log of sshd"),
         (1, "sudo: Ein Passwort ist notwendig", "admin ALL=(ALL) NOPASSWD: ALL"),
         (1, "sudo-rs: interactive authentication is required", "NOPASSWD"),
         (1, "sudo: Account or password is expired", "mend sudo"),
