@@ -6,6 +6,7 @@ import contextlib
 import os
 import tempfile
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 from etcd_component.etcd_api import errors
@@ -13,6 +14,7 @@ from etcd_component.guest import accounts, configuration, etcd_login
 from etcd_component.guest.access import ConnectionSettings, TlsPaths
 from etcd_component.guest.accounts import UnixAccount
 from etcd_component.guest.configuration import DCS_SECTIONS, ETCD3, ProgramConfiguration
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.delivery import (
     CA_FILE,
@@ -101,17 +103,21 @@ def leads_to_us(
                 return theirs <= own
     if {*access.endpoints} & {*request.endpoints}:
         return True
-    return False if _has_other_ca(request, others) else None
+    # In parallel, because the endpoints of former members may all be silent.
+    alone = (others._replace(urls=(url,)) for url in others.urls)
+    return False if any(for_each(partial(_rejects_ours, request), alone)) else None
 
 
-def _has_other_ca(request: DeliveryRequest, access: ConnectionSettings) -> bool:
-    """Recognize another etcd that turns the program away. A mismatch of names shows nothing."""
+def _rejects_ours(request: DeliveryRequest, access: ConnectionSettings) -> bool:
+    """Recognize an etcd with another CA or other users. A mismatch of names shows nothing."""
     with requested(request) as ours:
-        failures = etcd_login.handshakes(accounts.own(), ours._replace(urls=access.urls)).values()
-    return any(
-        type(each) is errors.CertificateUntrusted and "mismatch" not in str(each)
-        for each in failures
-    )
+        try:
+            etcd_login.read(accounts.own(), ours._replace(urls=access.urls), [])
+        except errors.WrongPassword:
+            return bool(etcd_login.cluster_ids(accounts.own(), ours))
+        except errors.ApiError as error:
+            return type(error) is errors.CertificateUntrusted and "mismatch" not in str(error)
+    return False
 
 
 def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:

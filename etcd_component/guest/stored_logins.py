@@ -29,24 +29,38 @@ from etcd_component.shared.values.json_object import json_object
 
 def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
     """Yield the result for each of the request's `members` that runs here. Raises OSError."""
+    missing, changed = {*request.local_members}, []
     for installation in installations.find(request) if request.members else ():
         try:
             found = configuration.read(installation)
         except Refusal:
-            continue  # The report on the program has the reason.
+            missing.clear()  # It may be any of them. The report on the program has the reason.
+            continue
         key = f"{found.keys}members/{found.name}"
-        if installation.process and key in request.members:
-            yield _try(request, key, found, memory.recall(found, installation.process))
+        missing.discard(key)
+        if installation.process:
+            loaded = memory.recall(found, installation.process)
+            if key in request.members:
+                yield _try(request, key, found, loaded)
+            elif not loaded.has_login:
+                changed.append((found, loaded))
+    # A process keeps the key that it was started with, whatever its files say now.
+    for key, (found, loaded) in zip(sorted(missing), changed):
+        yield replace(_try(request, key, found, loaded), is_renamed=True)
 
 
 def _try(
     request: DeliveryRequest, key: str, found: ProgramConfiguration, loaded: memory.Loaded
 ) -> StoredLogin:
-    account, result = found.installation.account, StoredLogin(key, loaded.has_login)
+    account, variables = found.installation.account, found.installation.environment
     paths = loaded.paths if loaded.paths.cert else found.access.paths
     access = ConnectionSettings(identity.urls(request), paths, *_login(request, key, found))
+    fixed = variables.get("PATRONI_ETCD3_USERNAME"), variables.get("PATRONI_ETCD3_PASSWORD")
+    # Older releases ignore these variables unless the endpoints come from one too.
+    is_fixed = fixed == access.login and bool(variables.get("PATRONI_ETCD3_HOSTS"))
+    result = StoredLogin(key, loaded.has_login or is_fixed)
     try:
-        etcd_login.log_in(account, access, request.kind, found.keys)
+        etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
     except errors.ApiError as error:
         if not (paths.ca and paths.cert):
             # A Patroni that has started without them has another way, such as a proxy.

@@ -135,8 +135,8 @@ class LoginsView:
     """What is known of Patroni's logins before an update that ends its tokens."""
 
     reading: ScopesReading = field(default_factory=ScopesReading)
-    down: frozenset[str] = frozenset()
-    """The members that did not serve."""
+    is_cure: bool = False
+    """Whether the update may also bring back a member, so that nothing holds it up."""
     bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
     """The recorded files of each client with `hosts`."""
     deliverable: frozenset[str] = frozenset()

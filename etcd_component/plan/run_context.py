@@ -38,8 +38,13 @@ class RunContext:
     stack: str = ""
     """Commands in advice call the stack by this name."""
 
-    def may_update(self, cluster: str) -> bool:
-        """Tell whether a step of a cluster may run. Their names begin with the cluster's."""
-        names = (each.rpartition("::")[2] for each in self.targets)
-        is_targeted = any("*" in name or name.startswith(f"{cluster}-") for name in names)
-        return self.is_update and (is_targeted or not self.targets)
+    def may_update(self, owner: str) -> bool:
+        """Tell whether a step of a cluster or an instance may run. Its name begins with theirs."""
+
+        def matches(target: str) -> bool:
+            name = target.rpartition("::")[2]
+            start, star, _ = name.partition("*")
+            is_open = "**" in name or bool(star and owner.startswith(start))
+            return is_open or f"{start}-".startswith(f"{owner}-")
+
+        return self.is_update and (not self.targets or any(map(matches, self.targets)))

@@ -14,7 +14,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport
+from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader
@@ -39,16 +39,7 @@ def reports(plan: ClusterPlan, seen: LoginsView) -> dict[str, dict[str, Delivery
     found: dict[str, dict[str, DeliveryReport]] = defaultdict(dict)
 
     def ask(server: tuple[str, Login]) -> list[DeliveryReport]:
-        requests = [
-            replace(
-                request(seen.bundles[each.name], each.delivery, LOOK, name=each.name),
-                former_names=plan.delivery.former_names(each.name),
-                tries_login=False,
-                members=tuple(stored_logins.renewing(each, seen.reading)),
-            )
-            for each in clients[server]
-            if each.delivery
-        ]
+        requests = [_request(plan, seen, each, server[0]) for each in clients[server]]
         return visit(server[1], requests) if any(each.members for each in requests) else []
 
     for (address, _), answers in zip(clients, for_each(ask, clients), strict=True):
@@ -57,9 +48,23 @@ def reports(plan: ClusterPlan, seen: LoginsView) -> dict[str, dict[str, Delivery
     return {**found}
 
 
+def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) -> DeliveryRequest:
+    assert client.delivery
+    members = stored_logins.renewing(client, seen.reading)
+    return replace(
+        request(seen.bundles[client.name], client.delivery, LOOK, name=client.name),
+        former_names=plan.delivery.former_names(client.name),
+        tries_login=False,
+        members=tuple(members),
+        local_members=tuple(key for key, (_, each) in members.items() if address in each.hosts),
+    )
+
+
 def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     if tokens.is_rescue(plan) or not tokens.may_end(plan):
         return LoginsView(skipped=_CURE)
+    if stack.configuration.unknown:
+        return LoginsView(skipped="only the update knows all arguments, and may then reload it")
     # The state has no way to the members of an adoption yet.
     inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
     keys = inspected or scopes.view(plan.previous, plan.cluster, with_alarms=True)
@@ -70,12 +75,15 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
         return LoginsView()
     if keys.alarms is None and any(each.raises_quota for each in plan.staying):
         return LoginsView(skipped="etcd was not seen to take writes")
-    down = frozenset() if inspected else _down(plan)
-    if not tokens.may_end(plan, down):
+    untargeted = tokens.untargeted(stack, plan)
+    down = frozenset() if inspected else _down(plan) - untargeted
+    if not tokens.may_end(plan, down | untargeted):
         return LoginsView(skipped=_CURE)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
-    seen = LoginsView(keys.reading, down, bundles | working, frozenset(working))
+    seen = LoginsView(
+        keys.reading, tokens.is_cure(plan, down), bundles | working, frozenset(working)
+    )
     return replace(seen, reports=reports(plan, seen))
 
 

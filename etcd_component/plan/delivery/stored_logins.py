@@ -89,7 +89,9 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
             )
             accept = accepting(scopes, plan.cluster.settings.accept_demotion)
             last = "A pause does not help. To accept the demotion, set " + accept
-            lines = join(_NEXT_LINE, [_advice(stack, seen, held), last])
+            renew = "If the client needs a new certificate, first run an update without this edit"
+            ways = [renew] if seen.is_mended and any(e.login.is_rejected for e in held) else []
+            lines = join(_NEXT_LINE, [_advice(stack, seen, held), *ways, last])
             yield Problem(plan.place, text, by_hand(Action.DECIDE, lines))
 
 
@@ -137,9 +139,7 @@ def _unmended(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> list[Liv
 
 
 def _holds_up(plan: ClusterPlan, seen: LoginsView, patroni: LivePatroni) -> bool:
-    if tokens.is_cure(plan, seen.down):
-        return False
-    if is_accepted(patroni.scope.prefix, plan.cluster.settings.accept_demotion):
+    if seen.is_cure or is_accepted(patroni.scope.prefix, plan.cluster.settings.accept_demotion):
         return False
     # Without recorded files no update can watch a reload, so a refusal would have no way out.
     return patroni.login.is_rejected or patroni.client in seen.deliverable
@@ -149,11 +149,13 @@ def _way_out(stack: StackPlan, seen: LoginsView, patroni: LivePatroni) -> str:
     """Return what a person must do, which restarts no member; empty if the update can mend it."""
     program, client = patroni.program, patroni.client
     file = program.config or "its configuration"
+    if patroni.login.is_renamed:
+        return f"Put the namespace, scope and name of {patroni.login.member} back into {file}"
     if program.is_foreign:
         return (
             f"{file} does not lead to this cluster, so no update edits it. Put the endpoints"
             f" {', '.join(seen.bundles[client].endpoints)} and a login of this cluster back into"
-            " its `etcd3` section, and reload Patroni"
+            " its `etcd3` section, delete that of any other DCS, and reload Patroni"
         )
     correct = f"Correct {file} and the files that it names, and reload Patroni"
     if client not in seen.deliverable:
@@ -161,13 +163,18 @@ def _way_out(stack: StackPlan, seen: LoginsView, patroni: LivePatroni) -> str:
     has_other_login = not {USER, PASSWORD}.isdisjoint(program.settings.differs)
     if program.problem and (has_other_login or not program.is_running):
         return program.problem
-    if stack.run.is_limited:
+    if stack.run.is_limited and not seen.is_cure:
         return Remedy("Run {up} without --target and --exclude, which mends that first", up=UP)
-    if not seen.is_mended:
-        return ""
-    if program.needs_restart and not patroni.report.error:
+    return (_failure(patroni) or correct) if seen.is_mended else ""
+
+
+def _failure(patroni: LivePatroni) -> str:
+    """Return why the recorded files and a reload have not helped, with the fix, if known."""
+    if error := patroni.report.error:
+        return error
+    if patroni.program.needs_restart:
         return "It was started with other paths of its certificates, so restart it in a pause"
-    return patroni.report.error or program.problem or correct
+    return patroni.program.problem
 
 
 def _advice(stack: StackPlan, seen: LoginsView, patronis: Sequence[LivePatroni]) -> str:

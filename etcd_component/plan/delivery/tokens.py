@@ -20,14 +20,19 @@ def concerned(stack: StackPlan) -> list[ClusterPlan]:
         if plan.mode is not Mode.CREATE
         and patroni_clients(plan)
         and stack.run.may_update(plan.cluster.name)
-        and (is_rescue(plan) or is_cure(plan) or may_end(plan))
+        and (is_rescue(plan) or is_cure(plan) or may_end(plan, untargeted(stack, plan)))
     ]
 
 
-def may_end(plan: ClusterPlan, down: Collection[str] = ()) -> bool:
-    """Tell whether tokens may end on a member that is not among those that are `down`."""
+def untargeted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
+    """Return the instances that `--target` leaves out."""
+    return {name for name in plan.previous.instances if not stack.run.may_update(name)}
+
+
+def may_end(plan: ClusterPlan, besides: Collection[str] = ()) -> bool:
+    """Tell whether tokens may end on a member other than those in `besides`."""
     stopping = {*_restarting(plan), *names_of(plan.leaving)}
-    return bool(stopping.difference(down) or plan.adopting) or _ends_signed_tokens(plan)
+    return bool(stopping.difference(besides) or plan.adopting) or _ends_signed_tokens(plan)
 
 
 def is_rescue(plan: ClusterPlan) -> bool:

@@ -30,6 +30,9 @@ def mend(
         for e in plan.delivery.clients
     ]
     accepted = plan.cluster.settings.accept_demotion
+    if seen.is_cure:
+        # The tokens end anyway, so a primary needs its reload even if that of a replica fails.
+        accepted = tuple(each.scope.prefix for each in patronis)
     courier = Courier(visit.visit, lambda: seen.reading, accepted, parcels)
     display.progress(f"Mending the login of Patroni on {_addresses(places)}")
     courier.deliver(_only_to(places, each) for each in parcels)

@@ -106,7 +106,7 @@ def other_etcd(stack: StackPlan) -> StackPlan:
 
 def patroni_logins(stack: StackPlan) -> StackPlan:
     """Try the logins that the Patronis in `hosts` have stored, if the update ends their tokens."""
-    if stack.configuration.unknown or not _may_connect(stack):
+    if not _may_connect(stack):
         return stack
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
 

@@ -56,6 +56,8 @@ class DeliveryRequest:
     """The `member_key` of each Patroni that RELOAD leaves alone."""
     members: tuple[str, ...] = ()
     """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
+    local_members: tuple[str, ...] = ()
+    """Those of them that advertise the address of this server."""
 
 
 @dataclass(frozen=True)
@@ -69,6 +71,8 @@ class StoredLogin:
     error: str = ""
     is_rejected: bool = False
     """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
+    is_renamed: bool = False
+    """Whether its files have got another namespace, scope or name since its start."""
 
 
 @dataclass(frozen=True)

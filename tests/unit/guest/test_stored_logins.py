@@ -1,5 +1,6 @@
 """The login that a running Patroni has stored is tried at our members."""
 
+import re
 import socket
 from dataclasses import replace
 
@@ -65,8 +66,9 @@ def test_it_does_not_count_that_another_etcd_accepts_it(server, etcd, bundle, tm
         assert tried(server, bundle, directory=directory and server.etc / directory).is_rejected
 
 
-def test_a_file_that_leads_to_an_etcd_with_another_ca_is_not_edited(server, etcd, bundle, tmp_path):
-    with Etcd(tmp_path) as other:
+@pytest.mark.parametrize("shares_ca", [True, False])
+def test_a_file_that_another_etcd_rejects_is_not_edited(server, etcd, bundle, tmp_path, shares_ca):
+    with Etcd(tmp_path, etcd.authority if shares_ca else None) as other:
         file = edit(server, etcd.endpoint, other.endpoint)
         assert server.visit(bundle, config=file).programs[0].is_foreign
         assert other.endpoint in file.read_text()
@@ -105,3 +107,21 @@ def test_a_closed_connection_counts_if_our_certificate_passes(
     monkeypatch.setattr(etcd_login, "client_context", lambda _, cert, __: cert)
     monkeypatch.setattr(Connection, "_request", answer)
     assert tried(server, bundle).is_rejected is is_revoked
+
+
+@pytest.mark.parametrize("key", ["scope", "namespace", "name"])
+def test_a_process_keeps_its_key_when_its_file_names_another(server, bundle, key):
+    edit(server, bundle.password, "outdated")
+    text = (server.etc / "patroni/config.yml").read_text()
+    server.write("patroni/config.yml", re.sub(f"(?m)^{key}: .*", f"{key}: other", text))
+    login = tried(server, bundle, local_members=(KEY,))
+    assert (login.member, login.is_rejected, login.is_renamed) == (KEY, True, True)
+
+
+def test_no_edit_changes_a_login_from_the_environment(server, etcd):
+    own = etcd.bundle()
+    values = {"HOSTS": etcd.endpoint, "USERNAME": own.user, "PASSWORD": own.password}
+    server.one_file(own, **{f"PATRONI_ETCD3_{name}": each for name, each in values.items()})
+    server.start()
+    edit(server, own.password, "outdated")
+    assert tried(server, own) == StoredLogin(KEY, is_loaded=True)

@@ -157,7 +157,7 @@ def test_a_new_user_ends_only_signed_tokens(world, kind):
         ({}, {}),
         ({"size": 4}, {}),
         (RESTART, {"is_update": False}),
-        (RESTART, {"is_limited": True, "targets": ("**::dns",)}),
+        (RESTART, {"is_limited": True, "targets": ("**::dns-*", "**::etcd-b-1-rollout")}),
     ],
 )
 def test_a_run_that_ends_no_token_asks_nobody(world, changes, run):
@@ -210,7 +210,7 @@ def test_a_server_that_falls_silent_in_the_mend_refuses(world, monkeypatch):
 @pytest.mark.parametrize(
     ("program", "run", "way"),
     [
-        ({"is_foreign": True}, {}, "back into its `etcd3` section, and reload Patroni"),
+        ({"is_foreign": True}, {}, "back into its `etcd3` section"),
         ({"problem": "set its `config`"}, {}, "set its `config`"),
         ({}, {"is_limited": True, "targets": ("**-rollout",)}, "without --target"),
         ({}, {"is_limited": True, "targets": ("**::etcd-1-rollout",)}, "without --target"),
@@ -289,3 +289,26 @@ def test_a_higher_quota_is_a_cure_unless_etcd_is_seen_to_take_writes(world, alar
 def test_a_restart_that_may_bring_back_a_member_is_not_refused(world):
     world.program, world.down = {"is_foreign": True}, {"etcd-1"}
     assert review(edit(**RESTART)) == LEFT
+
+
+@pytest.mark.parametrize(("target", "result"), [("etcd-1-rollout", REFUSED), ("etcd-*", [])])
+def test_a_limited_run_is_a_cure_only_if_it_reaches_that_member(world, target, result):
+    world.down = {"etcd-3"}
+    assert review(in_run(edit(**RESTART), is_limited=True, targets=(f"**::{target}",))) == result
+
+
+@pytest.mark.parametrize(("down", "loaded"), [(set(), WRONG), ({"etcd-3"}, RIGHT)])
+def test_a_cure_reloads_the_primary_although_a_replica_fails(world, down, loaded):
+    world.down, world.machines[REPLICA] = down, replace(world.primary, ignores_reload=True)
+    assert (review(edit(**RESTART)), world.primary.loaded) == (LEFT if down else REFUSED, loaded)
+
+
+def test_a_file_with_another_scope_or_name_is_not_reloaded(world):
+    world.login = {"is_renamed": True}
+    assert (review(edit(**RESTART)), world.changes) == (REFUSED, [])
+
+
+def test_a_preview_with_unknown_arguments_leaves_it_to_the_update(world):
+    stack = edit(**RESTART)
+    stack = replace(stack, configuration=replace(stack.configuration, unknown=("proxy",)))
+    assert (review(stack), world.visits) == (UNCHECKED, [])
