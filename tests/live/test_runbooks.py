@@ -16,7 +16,7 @@ from tests.node.members import eventually
 pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
 
 LEFTOVERS = (
-    "/var/lib/etcd-node/etcd/backup/snapshot.db",
+    "/var/lib/etcd-node/etcd/.backup-work/snapshot.db",
     "/var/lib/etcd-node/etcd/before-adoption.db.part",
     "/var/lib/etcd-node/etcd/before-adoption.db",
     "/var/backups/etcd/etcd-20990101T000000Z-r2-5c8a01fe.db.part",

@@ -189,8 +189,8 @@ class Paths:
 
     @property
     def backup_work(self) -> Path:
-        """The directory where backups are prepared and verified."""
-        return self.snapshots / "backup"
+        """The directory where backups are prepared and verified. No person would name one so."""
+        return self.snapshots / ".backup-work"
 
     @property
     def backup_trial(self) -> Path:

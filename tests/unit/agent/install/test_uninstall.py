@@ -216,6 +216,7 @@ def test_files_whose_names_only_resemble_ours_are_kept(joined):
         home / f"etcd-3.6.16-my-{label}.tar.gz",
         home / ".etcd-node/etcd-1-before-restore-1.db",
         own.snapshots / "before-maintenance.db",
+        own.snapshots / "backup/snapshot.db",
         own.etc / "pki-backup/server.key",
         own.etc / "etcd.yaml.20261228",
         own.etc / "as-put.bak",
