@@ -70,6 +70,7 @@ def _interpret(argv: list[str]) -> None:
 
 def _run(client: socket.socket) -> None:
     """Become the client's Python."""
+    import atexit
     import threading
     import traceback
 
@@ -80,6 +81,7 @@ def _run(client: socket.socket) -> None:
             os.killpg(0, signal.SIGKILL)
 
     os.setsid()
+    atexit._clear()  # noqa: SLF001 - those are the server's
     for number, stream in enumerate(socket.recv_fds(client, 1, 3)[1]):
         os.dup2(stream, number)
         os.close(stream)
@@ -100,6 +102,7 @@ def _run(client: socket.socket) -> None:
     finally:
         # As at the end of an interpreter, a thread that hangs must show.
         threading._shutdown()  # type: ignore[attr-defined]  # noqa: SLF001
+        atexit._run_exitfuncs()  # noqa: SLF001
         sys.stdout.flush()
         sys.stderr.flush()
         client.send(bytes([status if isinstance(status, int) else 1]))

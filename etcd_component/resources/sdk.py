@@ -5,11 +5,13 @@ looks for those whose loss would go unnoticed.
 """
 
 import asyncio
+import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import copy_context
 from functools import partial
+from signal import SIGINT
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -118,6 +120,25 @@ def omit_stack_traces() -> None:
         return register(request, **options)
 
     monitor.RegisterResource = without_trace
+
+
+def end_with_engine() -> None:
+    """Interrupt this process once the engine takes no more resources, as the engine is about to.
+
+    Otherwise the SDK adds "Resource monitor has terminated", which reads like a cause.
+    """
+    monitor: Any = settings.get_monitor()
+
+    def call(method: Callable[..., Any], request: Any, **options: Any) -> Any:
+        try:
+            return method(request, **options)
+        except grpc.RpcError as error:
+            if error.code() is grpc.StatusCode.UNAVAILABLE:
+                os.kill(os.getpid(), SIGINT)
+            raise
+
+    monitor.RegisterResource = partial(call, monitor.RegisterResource)
+    monitor.RegisterResourceOutputs = partial(call, monitor.RegisterResourceOutputs)
 
 
 def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> None:

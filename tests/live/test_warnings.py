@@ -133,6 +133,30 @@ def test_after_ctrl_c_a_step_ends_with_its_own_error_or_result(nodes, project):
     assert "Before the update stopped, etcd-1 restarted." in interrupted("true")
 
 
+@pytest.mark.parametrize("transport", ["builtin", "openssh"])
+def test_ctrl_c_in_a_plain_update_says_how_to_go_on(nodes, project, monkeypatch, transport):
+    stack = project.stack({"sshTransport": transport} | inventory(nodes, 1))
+    stack.up()
+    stack.edit(etcd_snapshot_count=20000)
+    shell(nodes, FIRST, "mkfifo /tmp/begun /tmp/go")
+    wait = "echo >/tmp/begun; read </tmp/go; sleep 1"
+    hang = f'case $BASH_EXECUTION_STRING in *" rollout "*) {wait};; esac'
+    monkeypatch.setattr(project, "forked", {})
+    with (
+        printing_start_file(nodes, FIRST, command=hang),
+        stack.started("up", "--yes", "--skip-preview") as run,
+    ):
+        shell(nodes, FIRST, "timeout 120 cat /tmp/begun")
+        os.killpg(run.pid, signal.SIGINT)
+        assert run.until(lambda text: "^C received" in text, 60), run.text
+        shell(nodes, FIRST, "echo >/tmp/go")
+        closing = run.wait().text.partition("Diagnostics:")[2]
+    print(closing)
+    assert "run `pulumi up` again" in closing
+    assert "rpc error" not in closing
+    assert "stopped early" not in stack.up().text
+
+
 def test_warnings_stay_before_in_and_after_a_step_that_fails(nodes, project, main):
     main.write_text(LIBRARY + BESIDE_A_FAILURE)
     text = at_the_end(project.stack(inventory(nodes, 1)), UP, status=1)

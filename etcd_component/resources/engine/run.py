@@ -26,7 +26,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import sdk_check
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.resources.guards import failed_steps
-from etcd_component.resources.messages import display
+from etcd_component.resources.messages import display, interruption
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
@@ -78,6 +78,8 @@ class EngineRun:
     machines: dict[str, tuple[str, int]] = field(default_factory=dict)
     """The address and the SSH port for each step, by its name, for `error_hook`."""
     error_hook: pulumi.ErrorHook | None = None
+    omit_advice: Callable[[], None] = lambda: None
+    """Withdraws the advice for Ctrl-C, because a failed step has its own."""
     warning_hook: pulumi.ResourceHook | None = None
     warned: set[str] = field(default_factory=set)
     """The warnings of nodes that were shown."""
@@ -157,6 +159,7 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
         sdk.watch_end_of_program(own[__name__].finished)
         _watch_failures(own[__name__])
         _interrupt_quietly(own[__name__])
+        _explain_interruption(own[__name__])
     return own[__name__]
 
 
@@ -175,8 +178,8 @@ def can_hook() -> bool:
     """Whether hooks would answer. If one does not, its error may hide that of the step.
 
     With `--continue-on-error`, the program may end before its steps. An inline program or a package
-    shares its process with other runs, so it starts no server for hooks. After Ctrl-C no hook
-    answers either, so `etcd-cluster` does their work itself, from Pulumi's events.
+    shares its process with other runs, so it starts no server for hooks. After Ctrl-C a hook
+    may fail too, so `etcd-cluster` does their work itself, from Pulumi's events.
     """
     if os.environ.get(summary_mark.VARIABLE) == summary_mark.ALL_MARKS:
         return False
@@ -240,3 +243,13 @@ def _interrupt_quietly(run: EngineRun) -> None:
         signal.raise_signal(number)
 
     signal.signal(signal.SIGINT, interrupted)
+
+
+def _explain_interruption(run: EngineRun) -> None:
+    """Prepare the advice for Ctrl-C, if this process is a program that `pulumi up` has started."""
+    is_program = not is_inline() and pulumi.runtime.get_root_resource() is not None
+    is_update = run.invoked.line.is_update and not pulumi.runtime.is_dry_run()
+    # `etcd-cluster up` gives its own advice.
+    if is_program and is_update and not os.environ.get(summary_mark.VARIABLE):
+        run.omit_advice = interruption.advise_if_stopped()
+        sdk.end_with_engine()

@@ -4,7 +4,7 @@ The engine ends a program after a failed step, so only an error hook can add to 
 destroy runs no program; the engine then ignores the hook that the state names.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import cache, partial
 
 import pulumi
@@ -15,6 +15,9 @@ from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.plugin_errors import explanation
 from etcd_component.status.collect import signs_of_life
 
+_CANCELLED = "context canceled"
+"""The error of a step that Ctrl-C has ended before it had a connection."""
+
 
 def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
     """The options of the step `name`, which connects to the machine with this address and port."""
@@ -24,18 +27,20 @@ def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
     current.machines[name] = address, port
     if current.error_hook is None:
         sign_of_life = cache(partial(signs_of_life.of_machine, current.previous))
-        report = partial(_report, current.machines, sign_of_life)
+        report = partial(_report, current, sign_of_life)
         current.error_hook = pulumi.ErrorHook("etcd-ssh", report)
     return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[current.error_hook]))
 
 
 def _report(
-    machines: Mapping[str, tuple[str, int]],
+    current: run.EngineRun,
     sign_of_life: Callable[[str], str],
     failed: pulumi.ErrorHookArgs,
 ) -> bool:
     # A step that is deleted was not registered in this run.
-    address, port = machines.get(failed.name, ("", DEFAULT_PORT))
+    address, port = current.machines.get(failed.name, ("", DEFAULT_PORT))
     if text := explanation(failed.name, address, port, failed.errors[0], sign_of_life):
         display.warn(text)
+    if _CANCELLED not in failed.errors[0]:
+        current.omit_advice()
     return False  # No retry.

@@ -1,0 +1,33 @@
+"""The advice after Ctrl-C in a plain `pulumi up`.
+
+A program learns nothing of Ctrl-C until the engine ends it, which may be with SIGKILL. So a child
+process gives the advice when its input ends, on the standard error that the engine still reads.
+"""
+
+import atexit
+import subprocess
+from collections.abc import Callable
+from typing import Final
+
+# The failure of a resource that is no step ends the program in the same way.
+_ADVICE: Final = (
+    "The update has stopped early. If you interrupted it, run `pulumi up` again: it goes on"
+    " safely, and repeats any unfinished step."
+)
+
+
+def advise_if_stopped() -> Callable[[], None]:
+    """Start that process. Return the function that ends it in silence, as a normal exit does."""
+    child = subprocess.Popen(
+        ["/bin/sh", "-c", 'read -r line; echo "$0" >&2', _ADVICE],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.DEVNULL,
+        env={},
+        start_new_session=True,
+    )
+
+    def end() -> None:
+        with child:
+            child.kill()
+
+    return atexit.register(end)
