@@ -70,9 +70,10 @@ def test_an_error_in_an_apply_is_the_only_output(host: OfficialHost) -> None:
     assert (ended.status, ended.output) == (1, "")
 
 
-def test_an_interrupted_run_prints_nothing(host: OfficialHost) -> None:
+def test_an_interrupted_run_prints_only_advice(host: OfficialHost) -> None:
     ended = host.interrupt(inventory(free_port()))
-    assert (ended.status, ended.output) == (-signal.SIGINT, "")
+    (line,) = ended.output.splitlines()
+    assert (ended.status, "goes on safely" in line) == (-signal.SIGINT, True)
     assert ended.texts("ERROR") == []
 
 
