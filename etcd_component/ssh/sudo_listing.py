@@ -18,22 +18,33 @@ _MATCHING: Final = re.compile(r"^Matching Defaults entries .*\n((?: .*\n)*)", re
 _BOUND: Final = re.compile(r"Defaults([!>])((?:\S+, )*\S+) (.*?)(?= +Defaults[!>]|$)", re.MULTILINE)
 _RULE: Final = re.compile(r"^ +\(([^):]*)[^)]*\) (.*)", re.MULTILINE)
 _ROOT: Final = frozenset({"ALL", "root", "#0"})
-_INPUT: Final = "log_input|log_stdin"
+_SETTINGS: Final = {"input": "log_input|log_stdin", "output": "log_output|log_stdout"}
+_LEAKS: Final = {
+    "input": "passwords and keys reach its log",
+    "output": "an adoption or a restore can put passwords into its log",
+}
 
 
 def warnings(login: Login, listing: str) -> Iterator[str]:
     """Yield one for each setting that does harm although sudo works. The login has its user."""
     matching = ", ".join(_MATCHING.findall(listing))
     programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]
-    overrides = [_override(listing, paths) for paths in programs]
-    if any(overrides) or (None in overrides and _is_on(_INPUT, matching)):
+    overrides = {each: {_override(listing, paths, each) for paths in programs} for each in _LEAKS}
+    recorded = (
+        stream
+        for stream, found in overrides.items()
+        if True in found or (None in found and _is_on(_SETTINGS[stream], matching))
+    )
+    if stream := next(recorded, ""):
         line = sudoers.defaults(login, "!log_input, !log_output")
-        if any(overrides):
+        if any(True in found for found in overrides.values()):
             line = sudoers.rule(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
         yield Coded(
-            "sudo-records-input",
-            "sudo records the input of {user}, so passwords and keys reach its log. Fix: {fix}. If"
-            " an update has run already, see `etcd-cluster help state/what-records-secrets`",
+            "sudo-records-secrets",
+            "sudo records the {stream} of {user}, so {leak}. Fix: {fix}. If `inspect` or an update"
+            " has run already, see `etcd-cluster help state/what-records-secrets`",
+            stream=stream,
+            leak=_LEAKS[stream],
             user=login.user,
             fix=sudoers.addition(login, line),
         )
@@ -57,11 +68,11 @@ def _is_on(names: str, settings: str) -> bool | None:
     return not any(found[-1]) if found else None
 
 
-def _override(listing: str, paths: tuple[str, ...]) -> bool | None:
-    """Return whether a program's input is recorded whatever the login's `Defaults` say, if set."""
+def _override(listing: str, paths: tuple[str, ...], stream: str) -> bool | None:
+    """Return whether a program's stream is recorded; None if the login's `Defaults` decide."""
     by_default = by_tag = None
     for kind, names, settings in _BOUND.findall(listing):
-        is_on, items = _is_on(_INPUT, settings), names.split(", ")
+        is_on, items = _is_on(_SETTINGS[stream], settings), names.split(", ")
         # A later line may undo an exemption for root, and the listing does not show their order.
         if kind == ">" and is_on and _ROOT.intersection(items):
             by_default = True
@@ -72,8 +83,8 @@ def _override(listing: str, paths: tuple[str, ...]) -> bool | None:
         for command in (
             commands.split(", ") if _ROOT.intersection(users.strip().split(", ")) else ()
         ):
-            if "LOG_INPUT:" in command:
-                tag = "NOLOG_INPUT:" not in command
+            if f"LOG_{stream.upper()}:" in command:
+                tag = f"NOLOG_{stream.upper()}:" not in command
             if _matches(re.sub(r"[A-Z_]+(:|=\S+) ", "", command), paths):
                 by_tag = tag
     return by_default if by_tag is None else by_tag

@@ -50,8 +50,15 @@ User admin may run the following commands on node:
 )
 def test_recorded_input_gets_the_line_that_ends_it(matching, bound, rule, fix):
     found = warnings(matching, bound, rule)
-    assert found == [Code("sudo-records-input", user="admin")] * bool(fix)
+    assert found == [Code("sudo-records-secrets", stream="input", user="admin")] * bool(fix)
     assert fix in "".join(found)
+
+
+def test_recorded_output_is_named_too():
+    (by_default,) = warnings("log_output")
+    (by_tag,) = warnings("use_pty", rule="(ALL) LOG_OUTPUT: ALL")
+    assert by_default.startswith("sudo records the output of admin, so an adoption")
+    assert (BY_LOGIN in by_default, BY_TAG in by_tag) == (True, True)
 
 
 def test_settings_that_break_only_some_steps():
