@@ -46,6 +46,7 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
     assert others
     listed: list[ServerEntry] = []
     grouped: dict[str, ServerEntry] = {}
+    unknown: list[Located] = []
     errors = len(diagnostics.errors)
 
     def entry(location: str, key: Any, own: Mapping[str, Any]) -> ServerEntry:
@@ -61,14 +62,16 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
                     with diagnostics.at(location):
                         grouped[host.lower()] = entry(location, host, own)
             else:
+                _refuse_pattern(key, others)
                 if isinstance(hosts.value, str):
                     _refuse_unknown_group(key, others)
-                elif "ansible_host" not in own:
-                    _warn_of_similar_group(Located(key, item.location), others, diagnostics)
+                elif not (_is_machine(key, others) or "ansible_host" in own):
+                    unknown.append(Located(key, item.location))
                 _check_count(host_ranges.count(key))
                 listed += [entry(item.location, each, own) for each in host_ranges.expanded(key)]
         if len(listed) > MAX_SERVERS:
             break
+    _warn_of_unknown_groups(unknown, others, diagnostics, is_beside_group=bool(grouped))
     # Groups may overlap, and an entry may give one of their hosts another login.
     named = {each.address for each in listed}
     listed += [each for each in grouped.values() if each.address not in named]
@@ -137,13 +140,26 @@ def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
         raise InvalidValue(f"there is no group {shown(name)}", hint(name, others.groups, fix))
 
 
-def _warn_of_similar_group(name: Located, others: OtherHosts, diagnostics: Diagnostics) -> None:
+def _refuse_pattern(name: str, others: OtherHosts) -> None:
+    """Keep Ansible's `master:replica` from being called a wrong IPv6 address."""
+    first, *rest = name.split(":")
+    if rest and all(others.is_group(each.lstrip("!&")) for each in (first, *rest)):
+        fix = "write a list of groups and machines, such as [master, replica]"
+        raise InvalidValue(f"{shown(name)} is a pattern, which only Ansible reads", fix)
+
+
+def _warn_of_unknown_groups(
+    names: list[Located], others: OtherHosts, diagnostics: Diagnostics, *, is_beside_group: bool
+) -> None:
     """Only warn in a list, where a short name may be an alias in `~/.ssh/config`."""
-    if not _is_machine(name.value, others) and (group := closest(name.value, others.groups)):
-        diagnostics.warn(
-            f"{name.location}: there is no group {shown(name.value)}, so it is taken for a"
-            f" machine; did you mean the group {group}? If it is a machine, list it in any group"
-        )
+    for name in names:
+        group = closest(name.value, others.groups)
+        if group or is_beside_group:
+            fix = f"did you mean the group {group}?" if group else "correct the group's name."
+            diagnostics.warn(
+                f"{name.location}: there is no group {shown(name.value)}, so it is taken for a"
+                f" machine; {fix} If it is a machine, list it in any group"
+            )
 
 
 def _is_machine(name: str, others: OtherHosts) -> bool:

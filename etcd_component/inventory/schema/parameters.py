@@ -57,8 +57,9 @@ _SUDO_PASSWORD: Final = (
 )
 _SUDO: Final = "commands run as root, with plain sudo"
 _HOST_KEYS: Final = Text("host keys are checked unless {etcd:sshHostKeyChecking} is false")
-_KEY: Final = Text("set the secret {etcd:sshPrivateKey}")
-_PASSPHRASE: Final = Text("set the secret {etcd:sshPrivateKeyPassphrase}")
+_AGENT: Final = "add the key to an SSH agent, or with the built-in transport "
+_KEY: Final = _AGENT + Text("set the secret {etcd:sshPrivateKey}")
+_PASSPHRASE: Final = _AGENT + Text("set the secret {etcd:sshPrivateKeyPassphrase}")
 IGNORED: Final = MappingProxyType(
     {
         "ansible_ssh_common_args": _SSH_OPTIONS,

@@ -60,10 +60,14 @@ def test_a_name_in_a_list_that_resembles_a_group_gets_a_warning(read, hosts):
     assert "did you mean the group replica?" in " ".join(read(tree(hosts=hosts))[1])
 
 
+def test_an_unknown_name_beside_a_group_gets_a_warning(read):
+    assert "is taken for a machine" in " ".join(read(tree(hosts=["standbys", "master"]))[1])
+
+
 @pytest.mark.parametrize("host", ["db1", "replica2", {"replica1": {"ansible_host": B}}], ids=str)
 def test_a_machine_gets_no_such_warning(read, host):
     given = tree(hosts=[host]) | {"any": {"hosts": {"replica2": None}}}
-    assert "did you mean" not in " ".join(read(given)[1])
+    assert "is taken for a machine" not in " ".join(read(given)[1])
 
 
 def test_the_other_fields(read):
@@ -112,6 +116,8 @@ def test_a_cluster_of_pigsty(read):
         ({"hosts": True}, "list the servers"),
         ({"hosts": "balancers"}, "its group has no hosts"),
         ({"hosts": "postgres_clustr"}, "did you mean postgres_cluster"),
+        ({"hosts": "master:replica"}, "is a pattern"),
+        ({"hosts": ["postgres_cluster:!master"]}, "is a pattern"),
         ({"hosts": "{{ groups.master }}"}, "Jinja"),
         ({"hosts": ["db1", "DB1"]}, "db1 is listed twice"),
         ({"hosts": [A, {"db": {"ansible_host": A}}]}, f"the same machine as {A}"),

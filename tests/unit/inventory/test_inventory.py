@@ -904,6 +904,7 @@ def test_an_inefficient_number_of_voters_gets_a_warning(
         ),
         ({"ansible_ssh_common_args": "-J gate"}, "etcd:sshBastion"),
         ({"ansible_ssh_common_args": "-o ProxyCommand=tunnel"}, "etcd:sshTransport set to openssh"),
+        ({"ansible_private_key": "x"}, "agent, or with the built-in transport set the secret"),
         ({"ansible_become_password": "x"}, "sudo must not require a password"),
     ],
 )
