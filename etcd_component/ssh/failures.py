@@ -146,12 +146,12 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
     # Only the connection to the bastion is made from here.
-    if login.bastion and not _THROTTLED.search(log) and (failed := _no_answer(log)):
+    if login.bastion and not _THROTTLED.search(log) and (silence := _no_answer(log)):
         words = (
             f"start the bastion {login.bastion.host} if it is off; otherwise check its address and"
             f" port, and {open_port(login.bastion.port)}"
         )
-        problem = f"the bastion does not answer: {failed}"
+        problem = f"the bastion does not answer: {silence}"
         return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
     return _of_sshd(login, log)
 

@@ -1,5 +1,6 @@
 """Our own commands over OpenSSH's transport: their failures, their sharing, and a forwarding."""
 
+import asyncio
 import contextlib
 import os
 import socket
@@ -15,6 +16,7 @@ from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
+from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.ssh import client, forwarding, launcher, route, sharing
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import Kind, kind_of
@@ -202,6 +204,14 @@ def test_commands_leave_a_dead_shared_connection_and_run_once(
         cut(for_good=False)
         assert {*pool.map(run, [script.read_bytes(), script.read_bytes(), file, None])} == {0}
         assert step(login, f"cat {runs}").stdout == "ran\n" * 4
+
+
+def test_an_update_holds_no_dead_connection_for_its_steps(configure, login, monkeypatch):
+    before = step(login, "printenv SSH_CONNECTION").stdout
+    sharing.log_in(login, NEVER, NEVER)
+    monkeypatch.setattr(sharing, "_answers", lambda *_: False)
+    asyncio.run(OpenConnections().first_attempt(login))
+    assert step(login, "printenv SSH_CONNECTION").stdout not in {"", before}
 
 
 def test_a_step_alone_outlasts_a_dead_shared_connection(configure, login, server, monkeypatch):
