@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import stat
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -86,8 +87,9 @@ def decide(
             del contents[name]
         elif text := texts.carried_over(request, name, file.text, new[name], place):
             contents[name] = text
-        elif text is None and not (place.directory / f"{name}{COPY}").exists():
-            contents[f"{name}{COPY}"] = file.text
+        elif text is None:
+            copies = (f"{name}{COPY}{number or ''}" for number in itertools.count())
+            contents[next(c for c in copies if not (place.directory / c).exists())] = file.text
     edit = link = result = None
     if found:
         own = place.directory / f"{request.kind}.yml"
@@ -132,10 +134,11 @@ def _file(
 ) -> File:
     file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
     if present and name in place.names[:2]:
-        return file._replace(gid=present.gid, mode=file.mode | present.mode & _ALL_READ)
+        return present._replace(text=text, uid=file.uid, mode=file.mode | present.mode & _ALL_READ)
     if present and request.kind != PATRONI and present.uid == file.uid:
-        # A program that we do not know may read them by its group.
-        return file._replace(gid=present.gid, mode=file.mode | present.mode & _GROUP_READS)
+        # A program that we do not know may read them by its group, or by an ACL.
+        acl = b"" if present.mode & stat.S_IROTH else present.acl
+        return present._replace(text=text, mode=file.mode | present.mode & _GROUP_READS, acl=acl)
     return file
 
 

@@ -18,7 +18,7 @@ from etcd_component.guest import accounts
 from etcd_component.shared.io.output import Refusal
 
 _MOST_LINKS = 40
-_LABEL = "security.selinux"
+_LABEL, _ACL = "security.selinux", "system.posix_acl_access"
 PRIVATE, PUBLIC_DIRECTORY = 0o600, 0o755
 
 
@@ -31,6 +31,8 @@ class File(NamedTuple):
     mode: int = PRIVATE
     label: bytes = b""
     """Its SELinux context; without one it inherits that of its directory."""
+    acl: bytes = b""
+    """With an ACL, the group's part of `mode` is the mask of that."""
 
 
 @contextlib.contextmanager
@@ -76,15 +78,19 @@ def read(path: Path) -> File | None:
     """Return a file; None if it is missing. Raises OSError, Refusal."""
     try:
         with opened(path) as file:
-            status, label = file.stat(), b""
-            with contextlib.suppress(OSError):
-                label = os.getxattr(file, _LABEL)
+            status, label, acl = file.stat(), _attribute(file, _LABEL), _attribute(file, _ACL)
             mode = status.st_mode & 0o777
-            return File(accounts.read(file), status.st_uid, status.st_gid, mode, label)
+            return File(accounts.read(file), status.st_uid, status.st_gid, mode, label, acl)
     except FileNotFoundError:
         return None
     except OSError as error:
         raise OSError(error.errno, error.strerror, str(path)) from None  # Not the descriptor's.
+
+
+def _attribute(path: Path, name: str) -> bytes:
+    with contextlib.suppress(OSError):
+        return os.getxattr(path, name)
+    return b""
 
 
 def text(path: Path) -> str:
@@ -99,6 +105,8 @@ def create(path: Path, file: File) -> None:
         stream.write(file.text.encode(errors="surrogateescape"))
         stream.flush()
         os.fchown(stream.fileno(), file.uid, file.gid)
+        if file.acl:
+            os.setxattr(stream.fileno(), _ACL, file.acl)
         os.fchmod(stream.fileno(), file.mode)
         if file.label:
             # A file system that is mounted with one context takes no other.

@@ -18,11 +18,10 @@ PATRONI_FILE, VIP_FILE = "patroni.yml", "vip-manager.yml"
 RIVALS = ("url", "proxy", *DISCOVERY)
 """The keys of Patroni that beat `hosts`. The first two also replace the login."""
 _HEADER = "# Patroni uses keys "
-_ADDED_LINE = re.compile(
-    r"#|(export )?(?!(ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD)|NO_PROXY)=)\w+="
-    r"|--(?!etcd-(servers|cafile|certfile|keyfile)\b)"
+_OUR_LINE = re.compile(
+    r"\s*(export |unset )?ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD)\b"
+    r'|export NO_PROXY="\$\{NO_PROXY:-|--etcd-(servers|cafile|certfile|keyfile)\b'
 )
-"""A comment, variable or flag that is not ours."""
 
 
 def rendered(request: DeliveryRequest, place: Placement) -> dict[str, str]:
@@ -57,7 +56,7 @@ def carried_over(
     if present == new or not present.strip() or name in place.names:
         return new
     if name.endswith((".env", ".args")):
-        added = (line for line in present.splitlines() if _ADDED_LINE.match(line))
+        added = (line for line in present.splitlines() if not _OUR_LINE.match(line))
         return new + "".join(f"{line}\n" for line in added)
     if name == PATRONI_FILE:
         with contextlib.suppress(Refusal):

@@ -69,6 +69,7 @@ def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: obje
     }
     if not changes:
         return text
+    stuck = []
     # The text of an error may quote a password.
     with contextlib.suppress(Exception):
         new = text
@@ -78,11 +79,12 @@ def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: obje
             new = _with_key(new, [*path, key], value)
         if load(new, name) == _expected(before, path, changes):
             return new
+        stuck = [key for key in section(load(new, name), *path) if changes.get(key, "") is None]
     has_anchors = before and any(node.event.anchor for node in _parsed(text).walk())
     form = "without YAML anchors" if has_anchors else "as `key: value` on a line that ends with LF"
     raise Refusal(
-        f"{name} was left alone, because {', '.join(changes)} cannot be changed there without"
-        f" changing other settings. Fix: write each of these keys {form}"
+        f"{name} was left alone, because {', '.join(stuck or changes)} cannot be changed there"
+        f" without changing other settings. Fix: write each of these keys {form}"
     )
 
 

@@ -1,14 +1,16 @@
 """Files as people and templates write them: what an edit keeps, and what a refusal advises."""
 
+import os
 import re
 import shlex
+import struct
 import subprocess
 
 import pytest
 
 from etcd_component.guest import mounts, processes, systemd
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
-from tests.unit.guest.database_server import OWN, connected
+from tests.unit.guest.database_server import OTHER_USER, OWN, connected
 
 SCOPE = f"{OWN}namespace: /pg/\nscope: main\n"
 
@@ -83,7 +85,7 @@ def test_the_first_copy_stays(server, etcd):
 @pytest.mark.parametrize(
     ("kind", "name", "added", "kept_in"),
     [
-        ("generic", "etcdctl.env", "# mine\nexport ETCDCTL_DIAL_TIMEOUT=5s\n", ""),
+        ("generic", "etcdctl.env", "# mine\nalias e='a\nb'\n export NO_PROXY=c\n", ""),
         ("kubernetes", "kube-apiserver.args", "--etcd-prefix=/mine\n", ""),
         ("patroni", "patroni.yml", "tags: {mine: 1}\n", ""),
         ("patroni", "patroni.yml", "tags: {mine\n", ".before-etcd"),
@@ -97,6 +99,24 @@ def test_lines_that_were_added_to_our_files_are_kept(server, etcd, kind, name, a
         report = server.visit(etcd.bundle("app", kind))
         assert (report.error, report.outdated, report.settings.differs) == ("", (), ())
         assert file.with_name(name + kept_in).read_text().count(added) == 1
+
+
+def test_each_broken_file_that_we_replace_is_kept(server, etcd):
+    for text in ("a: [", "b: ["):
+        file = server.write("etcd-client/pg-main/patroni.yml", text)
+        server.visit(etcd.bundle())
+    assert {each.read_text() for each in file.parent.glob("*.before-etcd*")} == {"a: [", "b: ["}
+
+
+def test_a_renewal_keeps_the_acl_of_a_key(server, etcd):
+    server.visit(bundle := etcd.bundle("app", "generic"))
+    key, name = server.etc / "etcd-client/app/client.key", "system.posix_acl_access"
+    # As after `setfacl -m u:OTHER_USER:r`: the owner, that user, the group, the mask, others.
+    entries = [(1, 6, -1), (2, 4, OTHER_USER), (4, 0, -1), (16, 4, -1), (32, 0, -1)]
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *each) for each in entries)
+    os.setxattr(key, name, acl)
+    assert str(key) in server.visit(etcd.renewed(bundle)).written
+    assert os.getxattr(key, name) == acl
 
 
 def test_a_renewal_leaves_certificates_readable_but_no_key(server, etcd):

@@ -71,7 +71,7 @@ def nested_aliases(form):
     ("text", "cause"),
     [
         ("etcd3: &e {key: hidden}\nb: *e\n", "without YAML anchors"),
-        ("b: &e {url: hidden}\netcd3: {<<: *e}\n", "without YAML anchors"),
+        ("b: &e {url: hidden}\netcd3: {<<: *e}\n", "because url cannot .* without YAML anchors"),
         ("etcd3:\r  url: hidden\rb: 1\r", "ends with LF"),
         ("a: !!int hidden\n", "invalid date or number"),
         ("a: *hidden\n", "alias without an anchor near line 1"),
