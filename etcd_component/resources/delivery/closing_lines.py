@@ -1,5 +1,6 @@
 """What an update says of its delivery: what it has done, and which servers are behind."""
 
+import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
@@ -45,7 +46,7 @@ def warnings(done: Procedure) -> Iterator[str]:
     for client in done.goal.plan.clients:
         lines: list[str] = []
         for line, gist in _faults(done, client, reading):
-            if not any(gist in each for each in (*said, *lines)):
+            if not any(re.search(gist, each) for each in (*said, *lines)):
                 lines.append(line)
         if lines:
             yield _paragraph(_behind(done, client), [*lines, _AGAIN])
@@ -105,20 +106,20 @@ def _behind(done: Procedure, client: Client) -> str:
 
 
 def _faults(done: Procedure, client: Client, reading: ScopesReading) -> Iterator[tuple[str, str]]:
-    """Yield a line for each fault, with the part of it that another line may have quoted."""
+    """Yield a line for each fault, with the pattern of another line that has said the same."""
     reports = done.courier.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
         return  # No server was asked, because etcd has not said which password it has.
     lenient = {address: _without_proofs(each) for address, each in reports.items()}
     others = done.courier.reports.values()
     for each in shown.unshown(client, lenient, reading, ~shown.Successor(0), others=others):
-        yield str(each), each.text
+        yield str(each), re.escape(each.text)
     for address, report in reports.items():
         for fault in filter(None, (report.error, *(each.problem for each in report.programs))):
-            yield f"{address}: " + fault, fault
+            yield f"{address}: " + fault, rf"\b{re.escape(address)}[:), ].*{re.escape(fault)}"
     for address in _addresses(client, done.courier.spared):
         line = f"the primary on {address} was not reloaded, because that failed on a replica"
-        yield line, line
+        yield line, re.escape(line)
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:

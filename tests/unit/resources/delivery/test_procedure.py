@@ -57,6 +57,14 @@ def test_an_update_without_a_change_logs_in_once_and_says_nothing():
     assert ([*closing_lines.achievements(done)], warned(done)) == ([], "")
 
 
+def test_each_server_with_the_same_problem_is_named():
+    done = World().update()
+    for place, report in done.courier.reports.items():
+        programs = tuple(replace(each, problem="it has a sample") for each in report.programs)
+        done.courier.reports[place] = replace(report, programs=programs)
+    assert all(f"{each}: it has a sample" in warned(done) for each in (PRIMARY, REPLICA))
+
+
 def test_a_password_changes_by_way_of_an_interim_user():
     world = World()
     done = world.update(PASSWORD, password="new")
