@@ -11,6 +11,7 @@ COMMITS: Final = {
     "0.4": "158b729b",
     "0.5": "859cf32f",
     "0.6": "0e53bf64",
+    "0.7": "0407c2db",
 }
 """The commit of each release."""
 

@@ -41,7 +41,7 @@ def described(name, value):
 def sample(field):
     """A value that shows which field it was meant for, and has its type where that is a bool."""
     is_switch = isinstance(field.default, bool) or field.type == bool | None
-    return field.default if is_switch else f"<{field.name}>"
+    return field.default if is_switch else f"the-{field.name}"
 
 
 def main():

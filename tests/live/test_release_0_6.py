@@ -22,7 +22,7 @@ VARIABLES = SETTINGS | {
 }
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, connect, client_of):
     stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **VARIABLES))
     stack.environment |= REAL_EXPORT

@@ -25,6 +25,7 @@ from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import record, recorded
+from tests.unit.helpers.state.transports import with_openssh
 
 __all__ = ["machine"]
 
@@ -41,9 +42,10 @@ def previous(stored):
 
 
 @pytest.fixture
-def model(read, stored):
+def model(read, stored, previous):
     (cluster,), _ = read(stored["inventory"])
-    return cluster
+    uses_openssh = any(each.kind == resource_types.LOCAL_COMMAND for each in previous.resources)
+    return with_openssh(cluster) if uses_openssh else cluster
 
 
 @pytest.fixture
@@ -72,7 +74,8 @@ def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model, p
     recording = recorded(model, before=previous)
     for instance in model.instances:
         name = f"{instance.name}-config"
-        assert recording.command(name).inputs["stdin"] == previous.commands[name].text("stdin")
+        (step,) = (each for key, each in recording.resources.items() if key[1] == name)
+        assert step.inputs["stdin"] == previous.commands[name].text("stdin")
 
 
 def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch, previous):
