@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from etcd_component.model import resource_names
+from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
 from etcd_component.remote_agent import agent_file, command_line
@@ -19,6 +20,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.records.machine import MachineRecord
 from etcd_component.status.collect.facts import document_in
 
@@ -96,6 +98,8 @@ def trial(upload: Upload) -> UploadTrial:
 
 def _trial(node: SshClient, upload: Upload) -> UploadTrial:
     printed, seen = _look(node, upload)
+    if seen["home"] and node.login.sudo and kind_of(logins.problem(node.login)) is Kind.SUDO:
+        return UploadTrial()  # It was not root who could not write there.
     found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
     if node.login.uses_openssh:
         return replace(found, is_roots_home=bool(found.home_fault))
