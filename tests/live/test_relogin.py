@@ -1,0 +1,42 @@
+"""`relogin` replaces the launcher of release 0.7 in the state of a real cluster."""
+
+import json
+
+import pytest
+
+from dev.driver.quick import REAL_EXPORT
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, process, traces
+from etcd_component.ssh import launcher
+from etcd_component.state import steps
+from tests.live.conftest import inventory
+from tests.live.person import person
+
+__all__ = ["person"]
+
+pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+
+
+def launchers(stack):
+    state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
+    recorded = filter(steps.kind_of, state["deployment"]["resources"])
+    return {steps.launcher_text(each[side]) for each in recorded for side in ("inputs", "outputs")}
+
+
+def test_no_step_runs_for_the_new_launcher_and_a_destroy_works(nodes, project, person):
+    declared = inventory(nodes, 1, etcd_rm_pkg=True, etcd_backup=True)
+    stack = project.stack({"sshTransport": "openssh", "sshUser": "admin"} | declared)
+    stack.environment |= REAL_EXPORT | person
+    old = with_release(stack, "0407c2db")
+    old.up()
+    before = process(nodes, FIRST)
+    assert launcher.script() not in launchers(stack)
+
+    assert "none of them ran" in stack.action("relogin")
+    assert launchers(stack) == {launcher.script()}
+    # Today's program would also upload its agent, which could hide other changes.
+    assert old.preview().changed == {}
+    stack.up()
+    assert (process(nodes, FIRST), launchers(stack)) == (before, {launcher.script()})
+    stack.destroy()
+    assert traces(nodes, FIRST) == []
