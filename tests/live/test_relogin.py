@@ -27,7 +27,7 @@ def test_no_step_runs_for_the_new_launcher_and_a_destroy_works(nodes, project, p
     declared = inventory(nodes, 1, etcd_rm_pkg=True, etcd_backup=True)
     stack = project.stack({"sshTransport": "openssh", "sshUser": "admin"} | declared)
     stack.environment |= REAL_EXPORT | person
-    old = with_release(stack, "0407c2db")
+    old = with_release(stack, "0.7")
     old.up()
     before = process(nodes, FIRST)
     assert launcher.script() not in launchers(stack)

@@ -126,7 +126,7 @@ def on_sshd(tmp_path, request):
 def test_relogin_replaces_a_released_launcher_also_after_an_interruption(on_sshd):
     make, folder = on_sshd
     stack = make("text")
-    old, used, ran = with_release(stack, "0407c2db"), folder / "used", folder / "ran"
+    old, used, ran = with_release(stack, "0.7"), folder / "used", folder / "ran"
     (old.project.program / "__main__.py").write_text(PROGRAM)
     script = old.project.program / "etcd_component/ssh/launcher.sh"
     script.write_text(f"touch {used}\n{script.read_text()}")
