@@ -59,6 +59,8 @@ def _try(
     # Older releases ignore these variables unless the endpoints come from one too.
     is_fixed = fixed == access.login and bool(variables.get("PATRONI_ETCD3_HOSTS"))
     result = StoredLogin(key, loaded.has_login or is_fixed)
+    if not result.is_loaded:
+        result = replace(result, may_lead_elsewhere=_may_lead_elsewhere(request, found.access))
     try:
         etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
     except errors.ApiError as error:
@@ -74,6 +76,14 @@ def _try(
             is_rejected = etcd_login.is_rejection(error)
         return replace(result, error=str(error), is_rejected=is_rejected)
     return result
+
+
+def _may_lead_elsewhere(request: DeliveryRequest, access: ConnectionSettings) -> bool:
+    """Silent endpoints may be those of former members, but also of another etcd that is down."""
+    if not access.urls or {*access.endpoints} & {*request.endpoints}:
+        return False
+    with identity.requested(request) as ours:
+        return not etcd_login.cluster_ids(accounts.own(), ours._replace(urls=access.urls))
 
 
 def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:

@@ -151,9 +151,9 @@ def _way_out(stack: StackPlan, seen: LoginsView, patroni: LivePatroni) -> str:
     file = program.config or "its configuration"
     if patroni.login.is_renamed:
         return f"Put the namespace, scope and name of {patroni.login.member} back into {file}"
-    if program.is_foreign:
+    if program.is_foreign or patroni.login.may_lead_elsewhere:
         return (
-            f"{file} does not lead to this cluster, so no update edits it. Put the endpoints"
+            f"{file} does not lead to this cluster, so it was left alone. Put the endpoints"
             f" {', '.join(seen.bundles[client].endpoints)} and a login of this cluster back into"
             " its `etcd3` section, delete that of any other DCS, and reload Patroni"
         )

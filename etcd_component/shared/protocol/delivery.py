@@ -73,6 +73,8 @@ class StoredLogin:
     """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
     is_renamed: bool = False
     """Whether its files have got another namespace, scope or name since its start."""
+    may_lead_elsewhere: bool = False
+    """Whether its files have changed, and none of their endpoints is shown to be ours."""
 
 
 @dataclass(frozen=True)

@@ -74,6 +74,16 @@ def test_a_file_that_another_etcd_rejects_is_not_edited(server, etcd, bundle, tm
         assert other.endpoint in file.read_text()
 
 
+def test_silent_endpoints_may_be_those_of_another_etcd(server, etcd, bundle, closed_port):
+    edit(server, etcd.endpoint, closed_port)
+    assert tried(server, bundle).may_lead_elsewhere
+
+
+def test_another_address_of_a_member_leads_here(server, bundle, closed_port):
+    edit(server, bundle.password, "outdated")
+    assert not tried(server, replace(bundle, endpoints=(closed_port,))).may_lead_elsewhere
+
+
 def test_an_unreadable_key_counts(server, bundle):
     (server.etc / "patroni/etcd/client.key").unlink()
     assert tried(server, bundle).is_rejected

@@ -303,8 +303,9 @@ def test_a_cure_reloads_the_primary_although_a_replica_fails(world, down, loaded
     assert (review(edit(**RESTART)), world.primary.loaded) == (LEFT if down else REFUSED, loaded)
 
 
-def test_a_file_with_another_scope_or_name_is_not_reloaded(world):
-    world.login = {"is_renamed": True}
+@pytest.mark.parametrize("change", ["is_renamed", "may_lead_elsewhere"])
+def test_a_file_with_another_scope_name_or_etcd_is_not_reloaded(world, change):
+    world.login = {change: True}
     assert (review(edit(**RESTART)), world.changes) == (REFUSED, [])
 
 
