@@ -188,3 +188,14 @@ def fapolicyd() -> tuple[list[str], str, str]:
         _inline(link, "/etc/fapolicyd/rules.d/"),
         _inline(link, r"systemctl \w+ fapolicyd"),
     )
+
+
+def autobase_variables(subnet: str, project: str, stack: str) -> str:
+    """The variables with which Autobase takes Patroni's login from a stack."""
+    values = {"~/my-etcd": project, " prod ": f" {stack} ", COMMITTED_SUBNET: f"{subnet}."}
+    return _filled(_only(_blocks("clients/patroni.md#autobase", "yaml")), values)
+
+
+def sudo_exemption() -> str:
+    """The line of sudoers that keeps the secrets of LOGIN out of sudo's log."""
+    return _inline("plan/state.md#what-records-secrets", "Defaults:LOGIN")

@@ -240,3 +240,13 @@ def test_the_rules_of_fapolicyd():
         "/etc/fapolicyd/rules.d/35-etcd.rules",
         "systemctl restart fapolicyd",
     )
+
+
+def test_the_variables_for_autobase():
+    variables = yaml.safe_load(documented.autobase_variables(SUBNET, "/srv/etcd", "live"))
+    assert re.search(r"/srv/etcd .* live .*'etcd'.*'pg-main'", variables["patroni_etcd_password"])
+    assert variables["patroni_etcd_hosts"][0] == {"host": f"{SUBNET}.10", "port": 2379}
+
+
+def test_the_exemption_from_the_log_of_sudo():
+    assert documented.sudo_exemption() == "Defaults:LOGIN !log_input, !log_output"

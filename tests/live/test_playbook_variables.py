@@ -1,13 +1,13 @@
 """The manual's variables for Autobase give Ansible the current login, or make it fail."""
 
-import re
 import subprocess
 
 import pytest
 import yaml
 
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
+from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import shell
+from tests import documented
 from tests.live.patroni_pair import client_with_hosts, pair, start_with_hosts
 
 __all__ = ["pair"]
@@ -15,13 +15,6 @@ __all__ = ["pair"]
 pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
 
 KEYS = ("username", "password", "cacert", "cert", "key")
-
-
-def documented_variables(stack):
-    page = (CHECKOUT / "docs/clients/patroni.md").read_text()
-    text = re.search(r"(?s)### Autobase.*?```yaml\n(.*?)```", page)[1]
-    text = text.replace("~/my-etcd", str(stack.project.program)).replace(" prod", f" {stack.name}")
-    return text.replace(COMMITTED_SUBNET, f"{stack.project.lab.naming.subnet}.")
 
 
 def rendered(stack, variables, directory):
@@ -44,7 +37,8 @@ def test_they_follow_a_new_password(pair, project, tmp_path):
     stack.edit(etcd_clients={"pg-main": client_with_hosts(pair) | {"password_generation": 2}})
     stack.up()
     delivered = yaml.safe_load(shell(pair.lab, pair.numbers[0], "cat /etc/patroni/zz-etcd.yml"))
-    variables = documented_variables(stack)
+    subnet = pair.lab.naming.subnet
+    variables = documented.autobase_variables(subnet, str(project.program), stack.name)
 
     assert rendered(stack, variables, tmp_path) == {key: delivered["etcd3"][key] for key in KEYS}
     for wrong in ("['etcd']", "['pg-main']", stack.name):

@@ -1,7 +1,5 @@
 """With the manual's exemption no secret reaches sudo's I/O log, and without it we warn."""
 
-import re
-
 import pytest
 
 from dev.driver.secrets import secret_patterns
@@ -9,7 +7,7 @@ from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import follow_sudo_advice, sudo_rules
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client, sudo_listing
-from tests.docs.pages import ROOT
+from tests import documented
 from tests.live.conftest import inventory
 from tests.waiting import NEVER
 
@@ -35,7 +33,7 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
     app = {"kind": "generic", "prefix": "/a/", "hosts": [nodes.address(1)], "owner": "root"}
     declared = inventory(nodes, 1, etcd_clients={"app": app}, etcd_backup=True)
     stack = project.stack({"sshUser": "admin", "sshTransport": transport} | declared)
-    in_manual = re.search(r"Defaults:LOGIN[^`\n]+", (ROOT / "docs/plan/state.md").read_text())[0]
+    in_manual = documented.sudo_exemption()
 
     def logged(number):
         text = take_log(nodes, number)
