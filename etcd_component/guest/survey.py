@@ -60,7 +60,7 @@ def take(request: DeliveryRequest) -> ProgramSurvey:
 
 
 def _with_conflict(found: ProgramConfiguration, problem: str) -> str:
-    return f"{problem}. Also, {found.conflict}" if found.conflict else problem
+    return problem + f". Also, {found.conflict}" if found.conflict else problem
 
 
 def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:

@@ -260,9 +260,9 @@ def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Fail
     """Add to a denial which key `ssh` could not use. The server may not accept that one either."""
     for cause, fix in _unusable_keys(hops, log):
         remedy = by_hand(Action.OTHER, fix).otherwise(
-            f"only if the login still fails, {denied.remedy}"
+            Text("only if the login still fails, {usual}", usual=denied.remedy)
         )
-        problem = f"{denied.problem}, and {cause}"
+        problem = denied.problem + f", and {cause}"
         return failure(problem, remedy, Kind.DENIED, at_bastion=denied.at_bastion)
     return denied
 

@@ -56,7 +56,7 @@ def explanation(
         text = _of_launcher(address, error.partition("\n")[2], sign_of_life)
         return text and f"{step}: " + text
     if cause := _of_login(error) or _of_forwarding(own, address, port):
-        return f"{step}: {cause}"
+        return f"{step}: " + cause
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
         return ""

@@ -22,8 +22,9 @@ NO_MESSAGES = {
     "agent/system/systemd.py:_message": "etcd's log",
     "etcd_api/connection.py:_tls_reason": "OpenSSL's error",
     "etcd_api/errors.py:etcd_error": "etcd's error",
-    "guest/changes.py:_file": "PEM",
+    "guest/identity.py:_rejects_ours": "OpenSSL's error",
     "guest/placement.py:_in_use": "PEM",
+    "guest/yaml_load.py:_cause": "PyYAML's error",
     "inventory/reading/yaml_files.py:_not_yaml": "PyYAML's error",
     "render/systemd.py:": "the content of a unit",
     "shared/backups/stores/s3/__init__.py:_delete": "the server's error",
@@ -34,6 +35,8 @@ NO_MESSAGES = {
     "ssh/failures.py:_of_hop": "OpenSSH's log",
     "ssh/failures.py:_of_launcher": "OpenSSH's log",
     "ssh/failures.py:_of_builtin": "OpenSSH's log",
+    "ssh/failures.py:_unusable_keys": "OpenSSH's log",
+    "ssh/failures.py:with_hint": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
     "status/collect/nodes.py:_no_python": "the shell's error",
     "status/findings/units.py:_unit_down": "etcd's error",
@@ -52,6 +55,7 @@ ANY_WORDING = {
 FORMATS = {
     "cli/engine/messages.py:closing": "a mark of the program",
     "guest/texts.py:with_settings": "the first line of a delivered file",
+    "ssh/plugin_errors.py:_of_login": "the error of installed agents, also those of release 0.7",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }

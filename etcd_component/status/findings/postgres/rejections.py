@@ -8,7 +8,14 @@ from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
 from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
-from etcd_component.shared.diagnosis.rejections import HANDSHAKE, LOGIN, PERMISSION, Rejection
+from etcd_component.shared.diagnosis.rejections import (
+    HANDSHAKE,
+    LOGIN,
+    NO_SUITE,
+    NO_VERSION,
+    PERMISSION,
+    Rejection,
+)
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -102,7 +109,7 @@ def _described(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> 
 
 def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
     clients = view.clients(view.needed_prefix(scope)) or view.clients(scope.prefix)
-    if rejection.kind == HANDSHAKE and rejection.detail.endswith("in common"):
+    if rejection.kind == HANDSHAKE and rejection.detail in {NO_VERSION, NO_SUITE}:
         undo = Manual(Action.UNDO_EDIT, "allow the former TLS versions and cipher suites again")
         up = view.command(UP.line)
         return Remedy("{undo}, and run {up}", undo=undo, up=up)
