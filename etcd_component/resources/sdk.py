@@ -5,13 +5,11 @@ looks for those whose loss would go unnoticed.
 """
 
 import asyncio
-import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import copy_context
 from functools import partial
-from signal import SIGINT
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -122,10 +120,10 @@ def omit_stack_traces() -> None:
     monitor.RegisterResource = without_trace
 
 
-def end_with_engine() -> None:
-    """Interrupt this process once the engine takes no more resources, as the engine is about to.
+def explain_stopped_engine(text: str, applies: Callable[[], bool]) -> None:
+    """Set the error that a registration raises once the engine takes no more resources.
 
-    Otherwise the SDK adds "Resource monitor has terminated", which reads like a cause.
+    The SDK's own is "Resource monitor has terminated", which reads like a cause.
     """
     monitor: Any = settings.get_monitor()
 
@@ -133,8 +131,8 @@ def end_with_engine() -> None:
         try:
             return method(request, **options)
         except grpc.RpcError as error:
-            if error.code() is grpc.StatusCode.UNAVAILABLE:
-                os.kill(os.getpid(), SIGINT)
+            if error.code() is grpc.StatusCode.UNAVAILABLE and applies():
+                raise pulumi.RunError(text) from None
             raise
 
     monitor.RegisterResource = partial(call, monitor.RegisterResource)

@@ -252,4 +252,3 @@ def _explain_interruption(run: EngineRun) -> None:
     # `etcd-cluster up` gives its own advice.
     if is_program and is_update and not os.environ.get(summary_mark.VARIABLE):
         run.omit_advice = interruption.advise_if_stopped()
-        sdk.end_with_engine()

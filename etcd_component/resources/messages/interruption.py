@@ -9,6 +9,8 @@ import subprocess
 from collections.abc import Callable
 from typing import Final
 
+from etcd_component.resources import sdk
+
 # The failure of a resource that is no step ends the program in the same way.
 _ADVICE: Final = (
     "The update has stopped early. If you interrupted it, run `pulumi up` again: it goes on"
@@ -30,4 +32,6 @@ def advise_if_stopped() -> Callable[[], None]:
         with child:
             child.kill()
 
+    # A program that still registers resources gets an error instead, and then exits normally.
+    sdk.explain_stopped_engine(_ADVICE, applies=lambda: child.poll() is None)
     return atexit.register(end)
