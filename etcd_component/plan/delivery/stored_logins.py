@@ -153,9 +153,10 @@ def _way_out(stack: StackPlan, seen: LoginsView, patroni: LivePatroni) -> str:
         return f"Put the namespace, scope and name of {patroni.login.member} back into {file}"
     if program.is_foreign or patroni.login.may_lead_elsewhere:
         return (
-            f"{file} does not lead to this cluster, so it was left alone. Put the endpoints"
-            f" {', '.join(seen.bundles[client].endpoints)} and a login of this cluster back into"
-            " its `etcd3` section, delete that of any other DCS, and reload Patroni"
+            f"The settings in {file} do not lead to this cluster, and were left alone. Put the"
+            f" endpoints {', '.join(seen.bundles[client].endpoints)} and the login of {client}"
+            " (`etcd-cluster outputs --show-secrets` has it) back into its `etcd3` section, delete"
+            " that of any other DCS, and reload Patroni"
         )
     correct = f"Correct {file} and the files that it names, and reload Patroni"
     if client not in seen.deliverable:
