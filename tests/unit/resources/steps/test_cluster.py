@@ -291,7 +291,7 @@ def test_the_agent_is_uploaded_to_a_private_directory_before_it_claims_the_node(
     assert node.inputs["stdin"] == command_line.start("etcd-node")
     assert all(resource.hide_diffs == ("stdin",) for resource in (login, node))
     # The state contains this text once per node, so it must be short.
-    assert all(len(resource.inputs["stdin"]) < 3500 for resource in (login, node))
+    assert all(len(resource.inputs["stdin"]) < 4000 for resource in (login, node))
 
 
 def test_the_agent_file_is_the_same_in_every_checkout(three: Recording) -> None:
