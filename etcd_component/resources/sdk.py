@@ -132,7 +132,7 @@ def explain_stopped_engine(text: str, applies: Callable[[], bool]) -> None:
             return method(request, **options)
         except grpc.RpcError as error:
             if error.code() is grpc.StatusCode.UNAVAILABLE and applies():
-                raise pulumi.RunError(text) from None
+                raise display.run_error(text) from None
             raise
 
     monitor.RegisterResource = partial(call, monitor.RegisterResource)
