@@ -14,6 +14,7 @@ from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
 from etcd_component.model import resource_types
+from etcd_component.model.login import Transport
 from etcd_component.preview.changes.clients import notices
 from etcd_component.remote_agent import mock_run
 from etcd_component.shared.backups.manifest import Manifest
@@ -44,7 +45,7 @@ def previous(stored):
 @pytest.fixture
 def model(read, stored, previous):
     (cluster,), _ = read(stored["inventory"])
-    uses_openssh = any(each.kind == resource_types.LOCAL_COMMAND for each in previous.resources)
+    uses_openssh = Transport.OPENSSH in previous.transports[cluster.name]
     return with_openssh(cluster) if uses_openssh else cluster
 
 

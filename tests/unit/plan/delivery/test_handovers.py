@@ -182,7 +182,7 @@ def test_a_release_that_knows_no_handover_refuses_a_state_with_one(monkeypatch):
         formats.require_known(states[1])
 
 
-@pytest.mark.parametrize(("kind", "end"), [("patroni", "paused"), ("generic", "stop working")])
+@pytest.mark.parametrize(("kind", "end"), [("patroni", "are stopped"), ("generic", "stop working")])
 def test_the_preview_announces_the_end_of_a_handover_that_has_lost_its_hosts(kind, end):
     state = up(model(kind=kind, password=NEW), first(kind=kind))
     plan = plan_of(parse(state), model(kind=kind, password=NEW, delivery=None))
