@@ -6,6 +6,7 @@ a part of which nothing ran, fail the whole run.
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import gc
 import os
@@ -38,6 +39,9 @@ gc.set_threshold(5_000_000)
 
 # Background jobs of shell scripts ignore SIGINT, and so would the programs that tests interrupt.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+
+# Pulumi's mocks need an event loop, which Python 3.14 no longer creates on demand.
+asyncio.set_event_loop(asyncio.new_event_loop())
 
 pytest_plugins = ["tests.features", "tests.sampling"]
 # Failed assertions in helper modules then show their values, as those in tests do.

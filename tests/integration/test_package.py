@@ -26,7 +26,7 @@ ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "tests" / "released" / "own-program-0.2"
 
 RUN_EXAMPLE = """\
-import json, runpy, sys
+import asyncio, json, runpy, sys
 import pulumi
 from pulumi.runtime import mocks
 
@@ -43,6 +43,7 @@ class Provider(mocks.Mocks):
 
 resources, exports = [], {}
 pulumi.export = exports.__setitem__
+asyncio.set_event_loop(asyncio.new_event_loop())
 mocks.set_mocks(Provider(), project="own-program", stack="dev", preview=True)
 
 @pulumi.runtime.test

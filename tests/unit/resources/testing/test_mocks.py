@@ -1,5 +1,6 @@
 """A program with the component runs under any mocks, without I/O."""
 
+import asyncio
 import json
 import os
 import re
@@ -141,6 +142,7 @@ def run_audited():
             print("I/O:", event, args)
             raise PermissionError(event)
 
+    asyncio.set_event_loop(asyncio.new_event_loop())
     sys.addaudithook(audit)
     junk = Naive(ip="127.0.0.1", stdout="ok", privateKeyPem="key", certPem="certificate")
     for mocks, preview in ((Naive(), False), (Naive(), True), (junk, False)):
