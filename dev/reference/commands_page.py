@@ -10,7 +10,7 @@ from etcd_component.manual import topics
 
 def tables() -> dict[str, str]:
     """Return the tables by the names of their markers."""
-    flags = (_flag(name) for name in ARGUMENTS if name.startswith("--"))
+    flags = (_flag(name) for name in ARGUMENTS if name.startswith("-"))
     statuses = (
         (f"`{name}`", *(meanings.get(status, "") for status in range(4)))
         for name in COMMANDS
@@ -28,7 +28,7 @@ def tables() -> dict[str, str]:
 
 def _command(name: str) -> tuple[str, str, str]:
     _, arguments, purpose = COMMANDS[name]
-    flags = [each for each in arguments.split() if each.startswith("--")]
+    flags = [each for each in arguments.split() if each.startswith("-")]
     usage = [name, *(_positional(each) for each in arguments.split() if each not in flags)]
     described = f"{purpose} ([more]({_link(EXAMPLES[name].topic)}))"
     return f"`{' '.join(usage)}`", described, ", ".join(f"`{flag}`" for flag in flags)

@@ -16,8 +16,8 @@ UNREADABLE: Final = 3
 """Exit status. Not 2, which `status` uses for a lost quorum."""
 
 _S3 = "--s3-credentials --use-proxy"
-_SETTINGS = "--inventory --ssh-user --ssh-key"
-_LOGIN = "--ssh-user --ssh-key --ssh-transport"
+_SETTINGS = "--inventory --ssh-user --ssh-key -K"
+_LOGIN = "--ssh-user --ssh-key --ssh-transport -K"
 _ANY_MACHINE = f"--inventory {_LOGIN}"
 _ANSWERS: Final = "--backend --passphrase-file --host-key --files-only"
 _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
@@ -26,10 +26,10 @@ _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 # fmt: off
 COMMANDS: Final = {
     "init": ("init.run",
-        f"folder --node --ssh-user --ssh-key --mirror --stack --typed --source {_ANSWERS}",
+        f"folder --node --ssh-user --ssh-key -K --mirror --stack --typed --source {_ANSWERS}",
         "write a new project and set it up; overwrites nothing"),
     "inspect": ("inspect.run",
-        f"hosts --ssh-user --ssh-port --ssh-key --ssh-transport {_PASSWORD} --new-cluster",
+        f"hosts --ssh-user --ssh-port --ssh-key --ssh-transport -K {_PASSWORD} --new-cluster",
         "print an inventory that adopts or replaces a running cluster; changes nothing"),
     "arrived": ("arrived.run",
         f"stack --cluster --members --scope --old --wait {_LOGIN} {_PASSWORD}",
@@ -38,11 +38,11 @@ COMMANDS: Final = {
         "check whether the nodes can run members; changes nothing"),
     "checksums": ("checksums.run", "version --from --proxy --typed",
         "print the lines that select a release of etcd, from its SHA256SUMS"),
-    "preview": ("up.preview", "stack --diff", "say what an update would do; changes nothing"),
-    "up": ("up.up", "stack --yes --skip-preview --diff",
+    "preview": ("up.preview", "stack --diff -K", "say what an update would do; changes nothing"),
+    "up": ("up.up", "stack --yes --skip-preview --diff -K",
         "run `pulumi up`, which creates or updates the clusters"),
     "status": ("status.run",
-        "stack --json --no-ssh --all-scopes --fail-on-postgres --fail-on-clients",
+        "stack --json --no-ssh --all-scopes --fail-on-postgres --fail-on-clients -K",
         "report the members' health, drift, Patroni's scopes, and the files of clients"),
     "outputs": ("outputs.run", "stack --show-secrets",
         "print endpoints, certificates, passwords and the program's exports as JSON"),
@@ -54,7 +54,8 @@ COMMANDS: Final = {
         "record that you have given each machine of a client its current files"),
     "monitoring": ("monitoring.run", "stack directory --at --runbook-url",
         "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
-    "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
+    "dashboards": ("dashboards.run", "stack --port -K",
+        "open the monitor's dashboards through SSH"),
     "backup": ("backups.take", f"stack --cluster {_ANY_MACHINE}", "take a backup now"),
     "backups": ("backups.show", f"stack --cluster {_S3} {_ANY_MACHINE}",
         "list the backups in all targets; works without the cluster"),
@@ -62,7 +63,7 @@ COMMANDS: Final = {
         "test the newest off-site backups in a scratch directory; the cluster is untouched"),
     "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
         "print the private key with which `age` decrypts the backups"),
-    "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key",
+    "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key -K",
         "defragment one member after another, and disarm the alarm NOSPACE"),
     "relogin": ("relogin.run", f"stack {_SETTINGS} --host-key",
         "write the current SSH logins and script into the state, for removals and checks"),
@@ -73,7 +74,7 @@ COMMANDS: Final = {
     "recover": ("recover.run", "stack",
         "clean up after a killed run; file:// backends only, else use `pulumi cancel`"),
     "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
-    "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all",
+    "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all -K",
         "remove the clusters and DELETE THEIR DATA, also if a machine is down; backups stay"),
     "help": ("help.run", "topic", "list, show or search the pages of the manual"),
     "completion": ("completion.run", "shell", "print the completion script for bash, zsh or fish"),
@@ -102,6 +103,7 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "topic": ("TOPIC", "a page, PAGE/SECTION, or words to search for", {"nargs": "*"}),
     "shell": ("SHELL", "%(choices)s", {"choices": ("bash", "zsh", "fish")}),
     "version": ("VERSION", "a release of etcd, such as 3.6.18", {}),
+    "-K": ("", "ask once for sudo's password; needs the transport openssh", {"dest": "asks_sudo"}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--all-scopes": ("", "list every scope of Patroni with its findings, however many", {}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
@@ -319,6 +321,8 @@ def parse(words: list[str]) -> dict[str, Any]:
     if extra:
         problem = suggestions.of_arguments(extra, COMMANDS[name][1].split())
         parser.error(f"{problem} {_PASSED_ON}" if name in _PASS_ON else problem)
+    if name == "init" and found.asks_sudo and found.files_only:
+        parser.error("--files-only asks nothing, so it takes no -K")
     if "directory" in found and found.stack is None and str(found.directory) in rest:
         # `monitoring prod` must not write the keys of the selected stack into ./prod.
         first = getattr(found, "name", str(found.directory))

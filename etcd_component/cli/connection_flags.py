@@ -13,9 +13,10 @@ from etcd_component.inventory.stack_config import KEYS, FlagPath, parse_settings
 from etcd_component.inventory.values import rbac
 from etcd_component.model import Node
 from etcd_component.model.errors import Diagnostics, ReportedError
+from etcd_component.model.login import Transport
 from etcd_component.model.text import decode
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import LoginError, paths
+from etcd_component.ssh import LoginError, paths, sudo_password
 from etcd_component.ssh.errors import USE_OPENSSH
 
 
@@ -43,6 +44,8 @@ def machines(
             settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
     if key:
         settings["sshPrivateKeyFile"] = FlagPath(key)
+    if sudo_password.is_given():
+        ssh_transport = ssh_transport or Transport.OPENSSH.value
     nodes = _nodes(hosts, settings | {"sshTransport": ssh_transport})
     if key and any(node.login.uses_openssh for node in nodes):
         login["ansible_ssh_private_key_file"] = paths.as_written(Path(key))

@@ -36,7 +36,12 @@ def main() -> int:
         if arguments.get("stack", "") is None and not arguments.get("passphrase_file"):
             arguments["stack"] = selected_stack()
         run = getattr(importlib.import_module(f"{__package__}.commands.{module}"), function)
-        return run(**arguments) or 0
+        if "asks_sudo" not in arguments:
+            return run(**arguments) or 0
+        from etcd_component.cli.prompts import askpass
+
+        with askpass.provided(ask=arguments.pop("asks_sudo")):
+            return run(**arguments) or 0
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:

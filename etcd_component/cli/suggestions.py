@@ -82,6 +82,8 @@ def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
     problem = f"unrecognized arguments: {flag}."
     if flag in {"-s", "--stack"} and "stack" in arguments:
         return f"{problem} Name the stack after the command, without a flag."
+    if flag in {"--ask-become-pass", "--ask-sudo-pass"} and "-K" in arguments:
+        return f"{problem} Did you mean -K?"
     names = [each[2:] for each in (*arguments, "--help") if each.startswith("--")]
     typed = _FLAGS.get(flag, flag).lstrip("-").lower()
     meant = _nearest(typed, names) or next((n for n in names if n.endswith(f"-{typed}")), None)

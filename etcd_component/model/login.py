@@ -30,6 +30,15 @@ class Transport(StrEnum):
     """The system's `ssh`. The login has only what the stack says, so it is the same for all."""
 
 
+class SudoAttempt(StrEnum):
+    """The machines that share one attempt with a wrong password for sudo in a run."""
+
+    ETCD = "etcd"
+    SERVERS = "servers"
+    NONE = "none"
+    """No password is tried, because the recorded launcher of a step could give none."""
+
+
 @dataclass(frozen=True, slots=True)
 class KnownMachine:
     """A machine of the stack, with the host key that it had at an SSH host and port."""
@@ -82,6 +91,7 @@ class Login:
     """For OPENSSH, the stack's key file as it is written: relative to the project, or with `~/`."""
     principal: str = ""
     """The name that the machine's certificate must have, if `host_key` is that of a CA."""
+    sudo_attempt: SudoAttempt = field(default=SudoAttempt.ETCD, compare=False, repr=False)
 
     @property
     def uses_openssh(self) -> bool:

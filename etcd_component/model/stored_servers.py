@@ -15,7 +15,7 @@ from etcd_component.model.node import Node
 OUTPUT: Final = "deliveries"
 """The secret output of a cluster's component `Servers`."""
 _LEFT_OUT: Final = frozenset(
-    {"alternatives", "known_in", "known_as", "known_machines", "resource_ids"}
+    {"alternatives", "known_in", "known_as", "known_machines", "resource_ids", "sudo_attempt"}
 )
 """The fields that describe one run, or the machine that it ran on."""
 _ONLY_OF_OPENSSH: Final = frozenset({"transport", "key_file", "principal"})

@@ -24,7 +24,7 @@ from typing import Any, BinaryIO
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
-from etcd_component.ssh import denials, launcher, paths, sharing
+from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
@@ -104,7 +104,7 @@ class SshClient:
             argv = launcher.for_command(self.login, self.dial_seconds, before, options)
         return subprocess.Popen(
             [*argv, line],
-            env=_without_prompts(),
+            env=_without_prompts() | sudo_password.environment(),
             cwd=paths.program_directory(),  # The stack's key file may be relative.
             # With a bastion, `ssh` starts a second process, which must be killed too.
             start_new_session=True,
@@ -334,6 +334,8 @@ def session(
             process = start()
     except NoLoginError as failed:
         return SshSession(UNREACHABLE, "", failed.log)
+    if sudo_password.is_usable(client.login) and command.startswith("sudo "):
+        seconds += sudo_password.SECONDS
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
     except subprocess.TimeoutExpired as expired:

@@ -20,10 +20,11 @@ the same for every person, so later releases must go on reading it.
 | `before` | shell code that runs before the line |
 | `options` | options of `ssh` without blanks, which outrank the launcher's |
 | `learn` | a directory that gets the host keys; the run shares nothing and has one attempt |
+| `attempt` | a `SudoAttempt`; a step has that of etcd |
 
 With an empty line it only logs in, and prints two lines: the socket of the shared connection, and
 the `ControlPath` of its hops. A line that begins with sudo runs in root's home, and without sudo if
-the person logs in as root.
+the person logs in as root. `sudo_password.py` has the two variables that the launcher reads.
 """
 
 import os
@@ -79,6 +80,7 @@ def for_command(
         before=before,
         options=" ".join(options),
         learn=str(learn or ""),
+        attempt=login.sudo_attempt,
     )
 
 

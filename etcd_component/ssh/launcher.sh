@@ -46,7 +46,7 @@ fail() {
 read_arguments() {
 	_host='' _port='' _user='' _key='' _name='' _pin=''
 	_via='' _via_port='' _via_user='' _via_key='' _via_name='' _via_pin=''
-	_upload='' _before='' _options='' _learn='' _seconds=5 _pauses='1 3 7'
+	_upload='' _before='' _options='' _learn='' _seconds=5 _pauses='1 3 7' _attempt=etcd
 	while [ $# -gt 1 ]; do
 		eval "_${1%%=*}=\${1#*=}"
 		shift
@@ -364,10 +364,293 @@ send_as_root() {
 	set -- "sh -c 'unset SUDO_UID SUDO_USER; cd ~root && exec \"\$@\"' sh $1"
 	if [ "$_user" = root ]; then
 		send "$1"
-	else
+	elif [ -z "${ETCD_SUDO_ASKPASS:-}" ]; then
 		send "sudo -n $1"
+	else
+		send_with_password "$1"
 	fi
 }
 
-set -fu
+# ---- A password for sudo ----
+#
+#   ETCD_SUDO_ASKPASS --> talk_to_sudo --> ssh --> remote_script --> sudo -S --> the line
+#                              ^------------------ standard error -----'
+#
+# The password passes only through pipes and builtins, and only after sudo's prompt: a sudo that does not ask would
+# hand it to the line, and might record it. `sudo -n` is no way to find that out, because before 0.2.9 sudo-rs counts
+# it as a wrong password.
+
+send_with_password() {
+	mkfifo "$_work/stderr" "$_work/askpass" || exit 255
+	# shellcheck disable=SC2094 # a named pipe
+	talk_to_sudo 3<"$_work/stderr" | send "sh -s -- $1" 2>"$_work/stderr"
+	_status=$?
+	[ -s "$_work/problem" ] || return $_status
+	cat "$_work/problem" >&2
+	return 1
+}
+
+# The login's own sh runs this on the machine. At a prompt, sudo takes the end of its input for a wrong password, and
+# sudo-rs for three. So if the launcher gives up or the connection breaks, `feed` kills sudo before that input ends.
+remote_script() {
+	cat <<-'END'
+		feed() {
+			LC_ALL=C
+			unset line
+			while IFS= read -r line; do
+				printf '%s\n' "${line#password }"
+				[ "$line" != start ] || exec cat
+			done
+			for try in 1 2 3 4 5 6 7 8 9; do
+				kill -0 $$ || break
+				kill -KILL "$1" && break
+				sleep 1
+			done
+		}
+		supervise() {
+			# Linux opens the other end of a pipe by this name.
+			exec 4<&0 5>/proc/self/fd/0
+			# The prompt ends with a newline, so that the launcher can read it.
+			LANGUAGE=C sudo -S -k -p 'etcd-sudo-asks
+			' sh -c 'echo etcd-sudo-accepts >&2 && read -r start && exec "$@"' sh "$@" <&4 3<&- 4<&- 5>&- &
+			sudo=$!
+			exec >&5 2>/dev/null <&3 4<&- 5>&-
+			feed $sudo <&3 &
+			exec >&-
+			wait $sudo
+		}
+		# The shell reads this block as a whole, and then no more of its input.
+		{
+			exec 3<&0
+			: | supervise "$@"
+			exit
+		}
+	END
+}
+
+# Prints the input of the session, and reads its standard error from descriptor 3.
+talk_to_sudo() {
+	remote_script
+	if ! authenticate <&3 3<&- 2>/dev/null; then
+		[ -s "$_work/problem" ] || cat "$_work/sudo.log" >&2
+		return
+	fi
+	# The line's own input comes only now, because sudo-rs reads beyond the password.
+	echo start
+	exec 4<&0
+	(exec cat <&4 2>/dev/null) &
+	exec cat <&3 >&2
+}
+
+authenticate() {
+	await_sudo
+	if [ "$_event" = asks ]; then
+		[ "$_attempt" != none ] || give_up 'sudo: a password is required'
+		find_run
+		give_up_after "$_run.refused"
+		read_password
+		lock_attempt
+		printf 'password %s\n' "$_password"
+		await_sudo
+		end_attempt
+	fi
+	[ "$_event" != hangs ] || give_up "sudo: no answer within 60 s; check its PAM modules on $_host"
+	[ "$_event" = accepts ]
+}
+
+# Sets _event to asks, accepts, hangs or ends. Other lines go to sudo.log, and the last of them is _said.
+await_sudo() {
+	_event=ends _said=''
+	start_timer 60 report_hang
+	while [ "$_event" = ends ] && IFS= read -r _text; do
+		case $_text in
+		*etcd-sudo-asks | *etcd-sudo-accepts | *etcd-sudo-hangs) _event=${_text##*-} ;;
+		?*)
+			# sudo-rs adds "] Password: " to the prompt.
+			_said=${_text#]*: }
+			printf '%s\n' "$_said"
+			;;
+		esac
+	done >"$_work/sudo.log"
+	stop_timer
+}
+
+report_hang() {
+	echo etcd-sudo-hangs 1<>"$_work/stderr"
+}
+
+# start_timer SECONDS COMMAND...: runs the command after that time. macOS has no `timeout`.
+start_timer() {
+	count_down "$@" >/dev/null &
+	_timer=$!
+}
+
+count_down() {
+	_left=$1
+	shift
+	# A `sleep` outlives a stopped timer, so each is short.
+	while [ $((_left -= 1)) -ge 0 ]; do
+		sleep 1
+	done
+	"$@"
+}
+
+stop_timer() {
+	kill -KILL "$_timer"
+	wait "$_timer"
+}
+
+# give_up ERROR: ends the session's input before the line has started.
+give_up() {
+	printf '%s\n' "$1" >"$_work/problem"
+	exit 1
+}
+
+# give_up_after FILE: with the error that this run has recorded there, if any.
+give_up_after() {
+	[ ! -s "$1" ] || give_up "$(cat "$1")"
+}
+
+# record_error FILE PROBLEM FIX: launcher_log.py reads this form.
+record_error() {
+	printf 'etcd-sudo: %s. Fix: %s\n' "$2" "$3" >"$_work/error"
+	ln "$_work/error" "$1"
+}
+
+# ---- The program that prints the password ----
+
+read_password() {
+	# A program that fails for one machine may work for the others.
+	_failed=$_run.$(echo "$_user@$_host" | cksum | tr ' ' -)
+	give_up_after "$_failed"
+	run_askpass >"$_work/askpass" &
+	# From here on, lengths are in bytes, and the variable is not exported even if the person had one of that name.
+	LC_ALL=C
+	unset _password
+	{
+		IFS= read -r _password
+		read -r _end
+		[ -n "$_end" ] || read -r _end
+	} <"$_work/askpass"
+	_return=$(printf '\r')
+	_password=${_password%"$_return"}
+	case $_end in
+	'etcd-status 0') ;;
+	'etcd-status 126' | 'etcd-status 127') reject_askpass 'cannot be run' ;;
+	'etcd-status 137') reject_askpass 'was killed, or has not ended within 30 s' ;;
+	'etcd-status '*) reject_askpass "has failed with ${_end#etcd-}" ;;
+	*) reject_askpass 'has printed more than one line' ;;
+	esac
+	# sudo would take what follows a carriage return, or its own limit, for a second attempt.
+	case $_password in
+	'') reject_askpass 'has printed no password' ;;
+	*"$_return"*) reject_askpass 'has printed more than one line' ;;
+	esac
+	[ ${#_password} -le 255 ] || reject_askpass 'has printed more than 255 bytes'
+}
+
+# The last line has the status, because a daemon of the program may keep the pipe open.
+# The program's errors are dropped, since they may quote the password.
+run_askpass() {
+	$(command -v setsid) "$ETCD_SUDO_ASKPASS" "$_host" "$_user" </dev/null 2>/dev/null &
+	set -- $!
+	start_timer 30 kill -KILL "$1" "-$1"
+	wait "$1"
+	_status=$?
+	stop_timer
+	printf '\netcd-status %s\n' $_status
+}
+
+# The error does not quote the variable, into which somebody may have put the password itself.
+reject_askpass() {
+	record_error "$_failed" "sudo on $_host asks for a password, but the program in ETCD_SUDO_ASKPASS $1" \
+		"correct it until \`\"\$ETCD_SUDO_ASKPASS\" $_host $_user\` prints only the password, without a prompt"
+	give_up "$(cat "$_work/error")"
+}
+
+# ---- One wrong password in a run ----
+#
+# The launchers of a run try their passwords one at a time, and none after a refusal. They share three files:
+# $_run.lock names the one whose turn it is, $_run.refused has the error, and $_run.accepted is empty.
+
+# A run is a process: the one that our own code names, else Pulumi's engine, whose plugin has started this step.
+find_run() {
+	describe_process $PPID
+	set -- "${ETCD_SUDO_RUN:-$_parent}"
+	describe_process "$1"
+	[ -n "$_started" ] || give_up 'etcd-ssh: this run has ended'
+	_run=$_own/sudo-$1-$_started-$_attempt
+}
+
+# describe_process PID: sets _parent, and _started, which tells it from an earlier process with that number.
+# shellcheck disable=SC2046,SC2086 # lists of words
+describe_process() {
+	if read -r _text <"/proc/${1:-0}/stat"; then
+		set -- ${_text##*) }
+		_parent=$2 _started=${20}
+	else
+		set -- $(LC_ALL=C TZ=UTC ps -o ppid= -o lstart= -p "$1")
+		_parent=${1:-} _started=${4:-}${5:-}
+	fi
+}
+
+lock_attempt() {
+	_holder='' _polls=0
+	until take_lock; do
+		give_up_after "$_run.refused"
+		_former=$_holder
+		_holder=''
+		read -r _holder <"$_run.lock"
+		[ "$_holder" = "$_former" ] || _polls=0
+		# A refusal takes a few seconds. After 20, that machine hangs, or its launcher was killed.
+		[ $((_polls += 1)) -lt 200 ] || end_unclear_attempt "$_holder" 'no answer within 20 s'
+		[ $_polls -le 200 ] || give_up "etcd-ssh: $_run.lock cannot be written"
+		sleep 0.1
+	done
+	give_up_after "$_run.refused"
+}
+
+take_lock() (
+	set -C
+	echo "$$ $_host" >"$_run.lock"
+)
+
+# unlock HOLDER
+unlock() {
+	read -r _text <"$_run.lock"
+	[ "$_text" != "$1" ] || rm "$_run.lock"
+}
+
+# After a refusal the lock stays.
+end_attempt() {
+	case "$_event $_said" in
+	accepts* | ends*' is not in the sudoers'* | ends*' is not allowed to '*)
+		true >"$_run.accepted"
+		unlock "$$ $_host"
+		;;
+	asks* | *incorrect*)
+		record_refusal "sudo on $_host has refused the password of $_user (${_said:-it asks again})" \
+			'repeat the command with the right password'
+		give_up "$(cat "$_work/error")"
+		;;
+	*) end_unclear_attempt "$$ $_host" "${_said:-no answer}" ;;
+	esac
+}
+
+# end_unclear_attempt HOLDER CAUSE: once a password has worked in this run, a broken machine holds up no others.
+end_unclear_attempt() {
+	if [ -e "$_run.accepted" ]; then
+		unlock "$1"
+	else
+		record_refusal "sudo on ${1#* } has not confirmed the password ($2)" 'check that machine, and repeat the command'
+	fi
+}
+
+# record_refusal PROBLEM FIX
+record_refusal() {
+	record_error "$_run.refused" "$1, so this run makes no further attempt" "$2; see \`etcd-cluster help openssh/sudo-passwords\`"
+}
+
+# bash takes the last two from SHELLOPTS, and they would export or print the password.
+set -fu +ax
 main "$@"

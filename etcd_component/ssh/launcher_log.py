@@ -25,6 +25,7 @@ _NOISE: Final = re.compile(
     r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm|^\*\* "
     r"| line \d+: (Unsupported|Deprecated) option"
 )
+_OF_PASSWORD: Final = re.compile(r"^etcd-sudo: (.*)\. Fix: (.*)", re.MULTILINE)
 _LONGEST_QUOTE: Final = 300
 
 
@@ -85,3 +86,9 @@ def own_error(log: str) -> str:
         return ""
     cause = next(filter(None, map(quotation, before)), "")
     return last.removeprefix(_OWN) + (f" ({cause})" if cause else "")
+
+
+def password_error(log: str) -> tuple[str, str] | None:
+    """Return the problem and its fix if sudo has asked, and has not got a right password."""
+    found = _OF_PASSWORD.search(log)
+    return (found[1], found[2]) if found else None

@@ -18,7 +18,7 @@ _SILENT: Final = re.compile(
 )
 _BASTION: Final = re.compile(r"proxy: after \d+ failed attempts: ")
 _REFUSED: Final = re.compile(
-    r"handshake failed: ssh: host key mismatch|sudo: (a password|sorry|(command )?not found)"
+    r"handshake failed: ssh: host key mismatch|sudo: (sorry|(command )?not found)"
 )
 _NO_LOGIN: Final = re.compile(r"failed attempts: ")
 """The words of Go's libraries for SSH, SFTP and TCP, which the plugin passes on."""
@@ -31,6 +31,10 @@ _AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
 _MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that machine. {_AGAIN}"
 _MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
+_NO_PASSWORD: Final = (
+    f"sudo asks for a password. Fix: {sudoers.GIVE_PASSWORD}. If that is not enough,"
+    f" `pulumi preview` shows the fix; {sudoers.PASSWORD_HELP}"
+)
 _NO_EXEC: Final = (
     "it could not start a program, for which noexec in sudoers is one cause;"
     " `etcd-cluster preflight` checks that, and shows the fix"
@@ -70,6 +74,8 @@ def explanation(
 
 
 def _of_login(error: str) -> str:
+    if sudoers.ASKS.search(error):
+        return _NO_PASSWORD
     if _REFUSED.search(error):
         return _PREVIEW
     # The installed agent takes a Python that it may not start for a missing one.

@@ -9,6 +9,7 @@ import fcntl
 import hashlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -20,7 +21,7 @@ from pathlib import Path
 from typing import Final, TextIO
 
 from etcd_component.model.login import Login
-from etcd_component.ssh import denials, failures, launcher, paths, route
+from etcd_component.ssh import denials, failures, launcher, paths, processes, route
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 
 LOGIN_SECONDS: Final = 9
@@ -213,10 +214,17 @@ def _acquire(file: TextIO, kind: int, seconds: float) -> bool:
 def _remove_leftovers() -> None:
     """Remove old locks and refusals, and the working directories of launchers that were killed."""
     own = launcher.own_directory()
-    for path in (*own.glob("*.lock"), *own.glob("*.denied"), *own.glob("run-*")):
+    patterns = "*.lock", "*.denied", "run-*", "sudo-*"
+    for path in (path for pattern in patterns for path in own.glob(pattern)):
         with contextlib.suppress(OSError):  # Another run may have been quicker.
-            if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS:
+            if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS and not _is_in_use(path):
                 if path.is_dir():
                     shutil.rmtree(path)
                 else:
                     path.unlink()
+
+
+def _is_in_use(path: Path) -> bool:
+    """Return whether it concerns the sudo of a run that goes on, however long that takes."""
+    run = re.match(r"sudo-(\d+)-", path.name)
+    return run is not None and not processes.has_ended(int(run[1]))

@@ -11,6 +11,8 @@ from etcd_component.ssh import sudoers
 
 SCRIPT: Final = b"LC_ALL=C sudo -n -l </dev/null | cat\n"
 """For the login's own shell. sudo wraps its lines unless it writes to a pipe."""
+SCRIPT_AS_ROOT: Final = "LC_ALL=C sudo -n -l -U {user} </dev/null | cat\n"
+"""The same through sudo, for a login that would be asked for its password."""
 
 _SHELL: Final = ("/bin/sh", "/usr/bin/sh")
 _AGENT: Final = ("/usr/local/sbin/etcd-node", "/usr/local/sbin/etcd-monitor")

@@ -1,11 +1,21 @@
-"""Why sudo has not run a command, and the lines of sudoers that cure it. Pure."""
+"""Why sudo has not run a command, and the password or the lines of sudoers that cure it."""
 
 import re
 
+from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.model.login import Login
-from etcd_component.ssh.failures import NOT_ROOT, Failure, Kind, failure
+from etcd_component.advice.text import Text, parameter
+from etcd_component.model.login import Login, SudoAttempt, Transport
+from etcd_component.ssh import launcher_log, sudo_password
+from etcd_component.ssh.failures import NOT_ROOT, RELOGIN, Failure, Kind, failure
 
+GIVE_PASSWORD = (
+    f"give the password with -K after the command of `etcd-cluster`, or set {sudo_password.ASKPASS}"
+    " to a program that prints it"
+)
+PASSWORD_HELP = "see `etcd-cluster help openssh/sudo-passwords`"  # noqa: S105 - a topic
+ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
+"""The error of `sudo -n` in English."""
 _NO_SUDO = re.compile(
     r"^.*(sudo: (command )?not found|(not found|unknown command):? .?sudo\b).*",
     re.MULTILINE | re.IGNORECASE,
@@ -38,6 +48,8 @@ def refusal(login: Login, log: str) -> Failure | None:
     """
     if not login.sudo:
         return None
+    if failed := _of_password(login, log):
+        return failed
     first, lines = "", [rule(login)]
     if _NO_SUDO.search(log):
         problem, first = "sudo is not installed", "install the package sudo, "
@@ -54,13 +66,51 @@ def refusal(login: Login, log: str) -> Failure | None:
         if re.search(r"\btty\b", said, re.IGNORECASE):
             lines.insert(0, defaults(login, "!requiretty"))
         elif _OUT_OF_ORDER.search(log):
-            words = (
-                f"as root on {login.host}, mend sudo until `sudo -n true` works for {login.user}"
-            )
+            check = "sudo true" if sudo_password.is_usable(login) else "sudo -n true"
+            words = f"as root on {login.host}, mend sudo until `{check}` works for {login.user}"
             return failure(problem, by_hand(Action.LOOK, words), Kind.SUDO)
+        elif not sudo_password.is_usable(login):
+            return failure(problem, by_hand(Action.OTHER, _ways_to_root(login, log)), Kind.SUDO)
     else:
         return None
     return failure(problem, by_hand(Action.OTHER, addition(login, *lines, first=first)), Kind.SUDO)
+
+
+def _of_password(login: Login, log: str) -> Failure | None:
+    if error := launcher_log.password_error(log):
+        problem, fix = Coded("sudo-password-fails", "{problem}", problem=error[0]), error[1]
+    elif login.sudo_attempt is SudoAttempt.NONE and ASKS.search(log):
+        problem = Coded(
+            "sudo-needs-relogin",
+            "sudo asks for a password, but the state has the script for `ssh` of release 0.7,"
+            " which cannot give one",
+        )
+        fix = f"run `{RELOGIN.line}` once, which restarts nothing, and repeat this"
+        fix += "" if sudo_password.is_given() else f"; {GIVE_PASSWORD}"
+    else:
+        return None
+    return failure(problem, by_hand(Action.OTHER, fix), Kind.SUDO)
+
+
+def is_of_password(reason: str) -> bool:
+    """Return whether a login has failed only because its sudo did not get the given password."""
+    return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
+
+
+def _ways_to_root(login: Login, log: str) -> str:
+    """Return the advice for a login without a password. sudo may have answered in any language."""
+    switch = Text(
+        ". That needs {setting}, and `etcd-cluster switch-transport` for an existing cluster",
+        setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
+    )
+    return Text(
+        "{condition}{give}{switch} ({help}). Or {addition}",
+        condition="" if ASKS.search(log) else "if sudo asks for one, ",
+        give=GIVE_PASSWORD,
+        switch="" if login.uses_openssh else switch,
+        help=PASSWORD_HELP,
+        addition=addition(login, rule(login)),
+    )
 
 
 def not_root(login: Login) -> Failure:
@@ -85,7 +135,10 @@ def rule(login: Login, tags: str = "") -> str:
 def addition(login: Login, *lines: str, first: str = "") -> str:
     """Return the advice to add lines. The last match counts, and sudoers ends with inclusions."""
     named = " and then ".join(f"the line `{line}`" for line in lines)
-    return f"as root on {login.host}, {first}run `visudo` and add {named} at the very end"
+    advice = f"as root on {login.host}, {first}run `visudo` and add {named} at the very end"
+    if sudo_password.is_usable(login) and "NOPASSWD:" in named:
+        return f"{advice}, without `NOPASSWD:` if sudo is to ask for the password"
+    return advice
 
 
 def _name(login: Login) -> str:

@@ -28,7 +28,11 @@ def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
     commands = filter(_uninstalls, deployment.get("resources") or ())
     known = steps.known_machines(deployment.get("resources") or ())
     return [
-        Uninstall(_owner(each), each["urn"], steps.login_of(each["inputs"], known))
+        Uninstall(
+            _owner(each),
+            each["urn"],
+            steps.to_delete(each["inputs"], steps.login_of(each["inputs"], known)),
+        )
         for each in commands
     ]
 

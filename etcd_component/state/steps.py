@@ -16,7 +16,7 @@ from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive, with_sudo
 from etcd_component.shared.machine.node_services import SERVICES
-from etcd_component.ssh import DEFAULT_PORT, Login, launcher
+from etcd_component.ssh import DEFAULT_PORT, Login, launcher, sudo_password
 from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
 
 REMOTE_COMMAND: Final = "command:remote:Command"
@@ -100,6 +100,11 @@ def uploaded_file(inputs: Mapping[str, Any]) -> tuple[str, str]:
 def launcher_text(inputs: Mapping[str, Any]) -> str:
     """Return the launcher that a step has recorded; empty for the built-in transport."""
     return revealed(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
+
+
+def to_delete(inputs: Mapping[str, Any], login: Login) -> Login:
+    """Return a step's login as its deletion has it, which runs the recorded launcher."""
+    return sudo_password.as_recorded(login, launcher_text(inputs))
 
 
 def readable_login(

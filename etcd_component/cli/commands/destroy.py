@@ -30,7 +30,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.ssh import Login, failures, route
+from etcd_component.ssh import Login, failures, route, sudo_password, sudoers
 from etcd_component.ssh.failures import Kind
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
@@ -256,10 +256,13 @@ def unreachable(
     """Host and reason for each instance or monitor where a login fails; each is tried once.
 
     `mend` gets the logins that fail, and returns those that it has replaced by working ones.
+    Raises ReportedError if sudo lacks only the password, for which no machine must be skipped.
     """
     pairs = [(each.owner, each.login) for each in uninstalls]
-    tried = [*{login for _, login in pairs}]
+    tried = sudo_password.distinct(login for _, login in pairs)
     reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
+    if reason := next(filter(sudoers.is_of_password, reasons.values()), ""):
+        raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}

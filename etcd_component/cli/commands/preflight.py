@@ -3,6 +3,7 @@
 Each runs `etcd-node preflight` of this package, which is sent along and not installed.
 """
 
+import shlex
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -26,7 +27,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing
+from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -82,8 +83,12 @@ def _sudo_warnings(stack: Stack, login: Login) -> list[str]:
     """Return the warnings about a login's settings in sudoers; none if it cannot list them."""
     own = route.effective(login)
     if login.sudo and own.user != DEFAULT_USER:
+        line, script = "sh -s", sudo_listing.SCRIPT
+        if sudo_password.is_usable(login):
+            line = command_line.with_sudo(line, sudo=True)
+            script = sudo_listing.SCRIPT_AS_ROOT.format(user=shlex.quote(own.user)).encode()
         with suppress(InspectionError):
-            _, listing, _ = client.run_once(login, "sh -s", sudo_listing.SCRIPT, SECONDS)
+            _, listing, _ = client.run_once(login, line, script, SECONDS)
             found = sudo_listing.warnings(own, listing)
             return [f"warning: {render(each, stack.terms)}." for each in found]
     return []
@@ -101,7 +106,8 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
 
 
 def _server_result(stack: Stack, login: Login) -> str:
-    if login.lacks_host_key:  # It is trusted on first use, and this sends it no secret.
+    login = sudo_password.on_server(login)
+    if login.lacks_host_key:  # It is trusted on first use, and gets none of the stack's secrets.
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
         return f"warning: an update would deliver no files: {render(problem, stack.terms)}"

@@ -17,6 +17,7 @@ from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.remote_agent import transcript
+from etcd_component.ssh import launcher_log
 from etcd_component.ssh.plugin_errors import KILLED
 from etcd_component.state import backend, results, steps
 
@@ -268,6 +269,8 @@ def _sentences(urn: str, lines: list[str]) -> list[str]:
 
 
 def _failed_step(urn: str, cause: str, output: str) -> str:
+    if error := launcher_log.password_error(output):  # All steps have it, and it is shown once.
+        return f"error: {error[0]}. Fix: {error[1]}"
     lines = _sentences(urn, output.split("\n"))
     heading = f"error: {_name(urn)} failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
     if cause == KILLED:

@@ -10,6 +10,7 @@ from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameter_table import GROUPS
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest
+from etcd_component.ssh import sudoers
 
 
 def read(parameter: Parameter, value: Any) -> Any:
@@ -52,8 +53,8 @@ _SSH_PASSWORD: Final = (
     "SSH passwords are not supported; run `ssh-copy-id USER@HOST` once for each machine"  # noqa: S105
 )
 _SUDO_PASSWORD: Final = (
-    "sudo must not require a password; as root on each machine, run `visudo` and add the line"  # noqa: S105
-    " `USER ALL=(ALL) NOPASSWD: ALL` at the very end"
+    f"the password is never stored; {sudoers.GIVE_PASSWORD} ({sudoers.PASSWORD_HELP}). Or as root"
+    " on each machine, run `visudo` and add the line `USER ALL=(ALL) NOPASSWD: ALL` at the very end"
 )
 _SUDO: Final = "commands run as root, with plain sudo"
 _HOST_KEYS: Final = Text("host keys are checked unless {etcd:sshHostKeyChecking} is false")

@@ -10,7 +10,7 @@ from dataclasses import replace
 from subprocess import TimeoutExpired
 from typing import Final
 
-from etcd_component.ssh import Login, client, dial, failures
+from etcd_component.ssh import Login, client, dial, failures, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 from etcd_component.status.collect import nodes
@@ -78,6 +78,8 @@ def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) 
     It is a `Failure` if that has the cure, and a plain text if the state needs another login.
     """
     reason = problem(recorded)
+    if sudoers.is_of_password(reason):
+        return reason
     kind = failures.kind_of(reason)
     # With OpenSSH, the person's own keys cure a denial unless the stack's settings have changed.
     has_wrong_key = kind is Kind.DENIED and not recorded.uses_openssh

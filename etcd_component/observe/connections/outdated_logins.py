@@ -7,6 +7,7 @@ from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import sudo_password
 
 
 def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
@@ -15,11 +16,16 @@ def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
     A machine that is off does not count: it may be back when Pulumi connects.
     """
     own = {each.name for each in plan.configuration.clusters}
-    deleted: dict[Login, list[str]] = {}
-    for each in plan.previous.deletions:
-        if each.name not in plan.run.commands and (plan.run.whole_stack or each.cluster in own):
-            deleted.setdefault(each.login, []).append(each.name)
-    return _outdated(plan, deleted)
+    deleted = [
+        each
+        for each in plan.previous.deletions
+        if each.name not in plan.run.commands and (plan.run.whole_stack or each.cluster in own)
+    ]
+    needed = {
+        login: [each.name for each in deleted if each.login == login]
+        for login in sudo_password.distinct(each.login for each in deleted)
+    }
+    return _outdated(plan, needed)
 
 
 def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:

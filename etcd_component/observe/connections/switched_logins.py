@@ -6,7 +6,7 @@ from typing import Final
 
 from etcd_component.observe.connections.logins import SECONDS
 from etcd_component.remote_agent.command_line import with_sudo
-from etcd_component.ssh import Login, client, route, sudoers
+from etcd_component.ssh import Login, client, route, sudo_password, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 
@@ -27,17 +27,23 @@ class Comparison:
     """Whether the recorded login works."""
 
 
-def compared(recorded: Login, new: Login) -> Comparison:
-    """Log in with both, and check that they reach the same machine as root."""
-    (before, _), (after, problem) = _machine(recorded), _machine(new)
+def compared(recorded: Login, new: Login, *, is_server: bool = False) -> Comparison:
+    """Log in with both, and check that they reach the same machine, and the new one as root."""
+    if is_server:
+        recorded, new = sudo_password.on_server(recorded), sudo_password.on_server(new)
+    # The built-in transport has no password for sudo, which may be the reason for the switch.
+    before, _ = _machine(recorded, as_root=not sudo_password.is_usable(new))
+    after, problem = _machine(new, as_root=True)
+    if is_server and sudoers.is_of_password(problem):
+        return Comparison(problem, has_worked=False)
     if before and after and before != after:
         problem = "it reaches another machine than the login in the state"
     return Comparison(problem, has_worked=bool(before))
 
 
-def _machine(login: Login) -> tuple[str, str]:
+def _machine(login: Login, *, as_root: bool) -> tuple[str, str]:
     """Return what identifies the running machine, or else why the login fails."""
-    line = with_sudo("sh -s", sudo=login.sudo)
+    line = with_sudo("sh -s", sudo=login.sudo and as_root)
     try:
         status, printed, log = client.run_once(login, line, _SCRIPT, SECONDS)
     except InspectionError as error:
@@ -47,4 +53,6 @@ def _machine(login: Login) -> tuple[str, str]:
         return "", nodes.failure_reason(login, status, log, printed)
     if not found:
         return "", "the login runs no commands"
-    return ("", sudoers.not_root(route.effective(login))) if int(found[1]) else (found[0], "")
+    if as_root and int(found[1]):
+        return "", sudoers.not_root(route.effective(login))
+    return found[2], ""

@@ -7,6 +7,7 @@ from etcd_component.model.errors import masked
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh import sudoers
 from etcd_component.ssh.failures import Kind
 
 _CURES = frozenset(
@@ -21,20 +22,27 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
     essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
-    for name, failed in plan.observed.refused_logins.items():
-        reason = masked(failed.problem)
+    failures = plan.observed.refused_logins
+    for name, failed in failures.items():
+        # One refused password fails all machines, in the same words.
+        names = [name]
+        if sudoers.is_of_password(failed):
+            names = [other for other, each in failures.items() if each == failed]
+        if name != names[0]:
+            continue
+        place, reason = ", ".join(names), masked(failed.problem)
         uses_openssh = plan.configuration.nodes[name].login.uses_openssh
         certain = _CERTAIN_WITH_OPENSSH if uses_openssh else _CERTAIN
-        if may_refuse and failed.kind in certain and name in essential:
+        if may_refuse and failed.kind in certain and essential.intersection(names):
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
-            yield Problem(name, text, failed.remedy, separator=". Fix: ")
+            yield Problem(place, text, failed.remedy, separator=". Fix: ")
         else:
             text = Coded(
                 "ssh-login-may-fail",
                 "its steps will fail unless this is fixed: {reason}",
                 reason=reason,
             )
-            yield Problem(name, text, failed.remedy, is_warning=True)
+            yield Problem(place, text, failed.remedy, is_warning=True)
 
 
 def is_cure(stack: StackPlan) -> bool:

@@ -11,7 +11,7 @@ from etcd_component.state.last_update import LastUpdate, RecordedCommand, Resour
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
-from etcd_component.state.steps import StepKind
+from etcd_component.state.steps import StepKind, to_delete
 
 
 def from_export(exported: Mapping[str, Any], within: str = "") -> StackRecord:
@@ -39,7 +39,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
         monitor=_monitor(state),
         resources=tuple(_resource(state, each) for each in state.resources),
         deletions=tuple(
-            Deletion(command.name, cluster, command.login)
+            Deletion(command.name, cluster, to_delete(command.inputs, command.login))
             for cluster, command in deletable
             if command.login and command.name not in retained.get(cluster, ())
         ),

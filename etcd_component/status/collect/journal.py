@@ -33,11 +33,14 @@ class Follower:
         command = command_line([*as_root(sudo=login.sudo), "sh", "-c", _SCRIPT])
         self._ready = threading.Event()
         with client.prepared(login, keys) as node:
-            # `ssh` ends when this socket is closed, even if this process is killed.
             self._socket, remote = socket.socketpair()
             with remote, contextlib.ExitStack() as on_error:
                 on_error.enter_context(self._socket)
-                self._ssh = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
+                # `ssh` ends when its input is closed, even if this process is killed. That input
+                # is a pipe, because `ssh` makes the socket non-blocking, and `cat` would fail.
+                self._ssh = client.start_command(
+                    node, command, stdout=remote, stderr=subprocess.DEVNULL
+                )
                 on_error.pop_all()
             self._reader = threading.Thread(target=self._read, args=[take], daemon=True)
             self._reader.start()
@@ -54,7 +57,8 @@ class Follower:
 
     def close(self) -> None:
         """Wait for the last lines, and log out."""
-        with self._socket, contextlib.suppress(OSError):
-            self._socket.shutdown(socket.SHUT_WR)
+        assert self._ssh.stdin
+        with self._socket:
+            self._ssh.stdin.close()
             self._reader.join(nodes.SECONDS)
         client.end(self._ssh)

@@ -16,7 +16,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryRequest,
 )
 from etcd_component.shared.values.json_object import json_object
-from etcd_component.ssh import client, route, sudoers
+from etcd_component.ssh import client, route, sudo_password, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import failure
 from etcd_component.status.collect.nodes import failure_reason
@@ -27,6 +27,7 @@ _WRITE_SECONDS = 60
 
 def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
     """Return a report for each request, in order. A failure is in the reports, and not raised."""
+    login = sudo_password.on_server(login)
     line, program = command_line.guest(sudo=login.sudo)
     stdin = program + json.dumps([asdict(request) for request in requests]).encode()
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)

@@ -38,10 +38,10 @@ def test_command_lines_of_parents_are_read_with_and_without_proc(
     monkeypatch: pytest.MonkeyPatch, proc: bool
 ) -> None:
     """A child process prints the command lines of its parents. This process is the nearest."""
-    program = "import etcd_component.observe.pulumi_arguments as r, json\n"
+    program = "import etcd_component.ssh.processes as r, json\n"
     if not proc:
         program += "r._process = r._process_by_ps\n"
-    program += "print(json.dumps([line for _, line in r._parents()]))"
+    program += "print(json.dumps([line for _, line in r.parents()]))"
     output = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     ).stdout
@@ -49,7 +49,7 @@ def test_command_lines_of_parents_are_read_with_and_without_proc(
     own = subprocess.check_output(["ps", "-ww", "-o", "args=", f"-p{os.getpid()}"], text=True)
     assert " ".join(nearest).split() == own.split()
     monkeypatch.setattr(os, "getppid", lambda: 1)
-    assert list(pulumi_arguments._parents()) == []
+    assert list(pulumi_arguments.parents()) == []
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_debug_messages_of_the_sdk_are_sent_only_with_a_debug_option(
 )
 def test_a_config_file_is_relative_to_where_pulumi_runs(monkeypatch, words, variable, expected):
     parents = [(os.getpid(), ("pulumi", "up", *words))]
-    monkeypatch.setattr(pulumi_arguments, "_parents", lambda: parents)
+    monkeypatch.setattr(pulumi_arguments, "parents", lambda: parents)
     monkeypatch.setenv("PULUMI_OPTION_CONFIG_FILE", variable)
     file = pulumi_arguments.config_file(Path("/project"))
     assert (file and file.resolve()) == (expected and Path(expected).resolve())

@@ -11,7 +11,7 @@ from etcd_component.inventory.stack_config import FlagPath, StackSettings, parse
 from etcd_component.inventory.values.network import address
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.login import Transport
-from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh import Login, LoginError, sudo_password
 from etcd_component.ssh.errors import USE_OPENSSH
 
 
@@ -29,6 +29,8 @@ def why_openssh(
     settings = _settings(user, key and FlagPath(key), None, Diagnostics()).context.login_settings
     if settings.uses_openssh:
         return "your site file has it"
+    if sudo_password.is_given():
+        return "a password for sudo needs it"
     # An unknown host key would hide the private keys of a login.
     unchecked = replace(settings, check_host_keys=False)
     for each in unchecked, settings:

@@ -112,7 +112,10 @@ def _new_logins(source: Stack, configuration: Configuration | None, wanted: Tran
 def _require_working(source: Stack, logins: Mapping[RecordedMachine, Login]) -> None:
     """Refuse a new login that fails where the recorded one works, and warn of other failures."""
     tried = [each for each in logins if each.is_in_use]
-    results = for_each(lambda each: switched_logins.compared(each.login, logins[each]), tried)
+    results = for_each(
+        lambda each: switched_logins.compared(each.login, logins[each], is_server=each.is_server),
+        tried,
+    )
     failed = {
         f"  {machine.name or 'server'} on {machine.address}: " + result.problem: result.has_worked
         for machine, result in zip(tried, results, strict=True)

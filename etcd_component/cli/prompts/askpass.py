@@ -1,0 +1,92 @@
+"""The password for sudo during one command: that of the person's program, or the one of `-K`."""
+
+import contextlib
+import getpass
+import os
+import socket
+import sys
+import tempfile
+import threading
+import warnings
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Final
+
+from etcd_component.model.errors import ReportedError
+from etcd_component.ssh import launcher
+from etcd_component.ssh.sudo_password import ASKPASS, RUN
+
+_PROGRAM: Final = str(Path(__file__).absolute().with_suffix(".sh"))
+"""It is part of the package, because the temporary directory may be mounted with noexec."""
+
+
+@contextlib.contextmanager
+def provided(*, ask: bool) -> Iterator[None]:
+    """Make all launchers meanwhile one run, also those under `pulumi`. Raises ReportedError."""
+    variables = {RUN: str(os.getpid())}
+    with contextlib.ExitStack() as held:
+        if ask:
+            variables[ASKPASS] = _PROGRAM
+            variables["ETCD_SUDO_PYTHON"] = sys.executable
+            variables["ETCD_SUDO_SOCKET"] = held.enter_context(_served(_asked()))
+        elif "/" in (program := os.environ.get(ASKPASS, "")):
+            variables[ASKPASS] = str(Path(program).absolute())  # Launchers run in the project.
+        held.enter_context(_exported(variables))
+        yield
+
+
+def flags() -> list[str]:
+    """Return what a further command needs to have a password, as this one does."""
+    return ["-K"] if os.environ.get(ASKPASS) == _PROGRAM else []
+
+
+def _asked() -> bytes:
+    with warnings.catch_warnings(action="ignore", category=getpass.GetPassWarning):
+        try:
+            password = getpass.getpass("Password for sudo: ")
+        except (OSError, EOFError, UnicodeDecodeError):
+            password = ""
+    if not password:
+        raise ReportedError(
+            f"-K has read no password. Type it on a terminal, or omit -K and set {ASKPASS} to a"
+            " program that prints it"
+        )
+    return os.fsencode(password) + b"\n"
+
+
+@contextlib.contextmanager
+def _served(line: bytes) -> Iterator[str]:
+    """Yield the path of a socket from which only this user can read the line."""
+    has_ended = threading.Event()
+
+    def serve() -> None:
+        while not has_ended.is_set():
+            with contextlib.suppress(OSError), server.accept()[0] as reader:
+                reader.sendall(line)
+
+    with (
+        tempfile.TemporaryDirectory(
+            prefix=f"sudo-{os.getpid()}-", dir=launcher.own_directory()
+        ) as directory,
+        socket.socket(socket.AF_UNIX) as server,
+    ):
+        server.bind(path := f"{directory}/socket")
+        server.listen()
+        server.settimeout(1)  # Closing a socket does not wake the thread that waits on it.
+        threading.Thread(target=serve, daemon=True).start()
+        try:
+            yield path
+        finally:
+            has_ended.set()
+
+
+@contextlib.contextmanager
+def _exported(variables: Mapping[str, str]) -> Iterator[None]:
+    before = {name: os.environ[name] for name in variables if name in os.environ}
+    os.environ.update(variables)
+    try:
+        yield
+    finally:
+        for name in variables:
+            del os.environ[name]
+        os.environ.update(before)

@@ -1,0 +1,76 @@
+"""The processes around this one, among which is the `pulumi` of its run."""
+
+import os
+import subprocess
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from etcd_component.model.pulumi_command_line import PulumiCommandLine
+
+
+def engine() -> int | None:
+    """Return the ID of the `pulumi` that runs this program. An inline program is its parent."""
+    above = dict(parents())
+    if found := nearest_pulumi(above.values()):
+        return next(pid for pid, line in above.items() if line is found)
+    inline = (pid for pid, line in children() if PulumiCommandLine.parse(line, {}).value("client"))
+    return min(inline, default=None)
+
+
+def has_ended(pid: int) -> bool:
+    """Return whether no process has this ID."""
+    return _process(pid) is None
+
+
+def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
+    """The first command line of `pulumi`: by its name, or as the language host's parent."""
+    child = ""
+    for command_line in command_lines:
+        name = Path(command_line[0]).stem if command_line else ""
+        if name == "pulumi" or child.startswith("pulumi-language-"):
+            return command_line
+        child = name
+    return ()
+
+
+def parents() -> Iterator[tuple[int, Sequence[str]]]:
+    """ID and command line of the parent processes, the nearest first."""
+    pid = os.getppid()
+    while pid > 1 and (process := _process(pid)):
+        parent, arguments = process
+        yield pid, arguments
+        pid = parent
+
+
+def children() -> Iterator[tuple[int, Sequence[str]]]:
+    """ID and command line of the child processes."""
+    own, candidates = os.getpid(), [path.name for path in Path("/proc").glob("[0-9]*")]
+    if not candidates:
+        command = ["pgrep", "-P", str(own)]
+        with suppress(OSError, subprocess.CalledProcessError):
+            candidates = subprocess.check_output(command, text=True).split()
+    for pid in map(int, candidates):
+        if (process := _process(pid)) and process[0] == own:
+            yield pid, process[1]
+
+
+def _process(pid: int) -> tuple[int, Sequence[str]] | None:
+    """Its parent's ID and its own command line; None if it cannot be read."""
+    try:
+        arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
+        status = Path(f"/proc/{pid}/stat").read_text(errors="replace")
+        return int(status.rpartition(")")[2].split()[1]), arguments
+    except (OSError, ValueError, IndexError):
+        return _process_by_ps(pid)
+
+
+def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
+    """Without /proc, as on macOS. An argument with blanks, such as a message, is split."""
+    command = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(pid)]
+    try:
+        printed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+        parent, *arguments = printed.split()
+        return int(parent), arguments
+    except (OSError, ValueError, subprocess.CalledProcessError):
+        return None
