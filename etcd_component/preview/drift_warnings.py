@@ -12,6 +12,7 @@ from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.status.findings.local_clock import LOCAL_CLOCK
 from etcd_component.status.findings.members import NOT_HEALTHY
 from etcd_component.status.findings.no_answer import NOT_INSPECTED, SSH_LIMIT
+from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import Finding, Report
 
 _MAX_FINDINGS = 12
@@ -33,7 +34,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
         ]
     if findings:
         if all(finding.type is NOT_INSPECTED for finding in findings):
-            verdict = "was not fully checked for drift"
+            verdict, findings = "was not fully checked for drift", [*without_repeats(findings)]
             if not any(row.ssh_failure for row in report.rows):
                 verdict += " (`etcd-cluster status` waits longer)"
         elif plan.restore:

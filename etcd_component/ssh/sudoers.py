@@ -1,6 +1,7 @@
 """Why sudo has not run a command, and the password or the lines of sudoers that cure it."""
 
 import re
+from collections.abc import Iterable
 
 from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.remedy import Action, by_hand
@@ -95,6 +96,11 @@ def _of_password(login: Login, log: str) -> Failure | None:
 def is_of_password(reason: str) -> bool:
     """Return whether a login has failed only because its sudo did not get the given password."""
     return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
+
+
+def first_of_password(reasons: Iterable[str]) -> str:
+    """Return the first such reason, if any. After a refusal, the other machines repeat it."""
+    return next(filter(is_of_password, reasons), "")
 
 
 def _ways_to_root(login: Login, log: str) -> str:

@@ -26,6 +26,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.values.sizes import described_size
+from etcd_component.ssh import sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
 from etcd_component.status.collect import desired, nodes
@@ -122,12 +123,13 @@ class _Sweep:
             try:
                 found = document_in(self._call(member, "space", _LOOK_SECONDS), "space")
             except InspectionError as error:
-                faults.append(f"{member.name}: {error}")
+                faults.append(f"{member.name}: " + str(error))
                 self._asked.sort(key=member.__eq__)
                 continue
             return self._read_survey(found, member)
         raise ReportedError(
-            f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
+            sudoers.first_of_password(faults)
+            or f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
         )
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:

@@ -261,7 +261,7 @@ def unreachable(
     pairs = [(each.owner, each.login) for each in uninstalls]
     tried = sudo_password.distinct(login for _, login in pairs)
     reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
-    if reason := next(filter(sudoers.is_of_password, reasons.values()), ""):
+    if reason := sudoers.first_of_password(reasons.values()):
         raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")

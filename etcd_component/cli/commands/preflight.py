@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from etcd_component.advice.text import render
+from etcd_component.advice.text import join, render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
@@ -27,7 +27,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password
+from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -53,8 +53,8 @@ def run(stack: str, **flags: Any) -> int:
     members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
     monitor = declared.monitor.node.address if declared.monitor else ""
     results = for_each(lambda each: _check_with_uploads(source, *each, monitor), members)
-    for (_, member), (_, message) in zip(members, results, strict=True):
-        terminal.show(f"{member.name} ({member.instance.node.address}): {message}")
+    titles = [f"{member.name} ({member.instance.node.address})" for _, member in members]
+    _show(source, titles, [message for _, message in results])
     for plan in update.clusters:
         for record in _replaced(plan):
             if warnings := _firewall_warnings(source, plan, record):
@@ -63,6 +63,17 @@ def run(stack: str, **flags: Any) -> int:
     _check_monitor(source, configuration)
     _check_servers(source, configuration)
     return 0 if all(passed for passed, _ in results) else 1
+
+
+def _show(stack: Stack, titles: list[str], messages: list[str]) -> None:
+    """Print the message of each machine, and a refused password once for all of them."""
+    lines = [*zip(titles, messages, strict=True)]
+    for title, message in lines:
+        shared = [title]
+        if sudoers.is_of_password(message):
+            shared = [other for other, each in lines if each == message]
+        if title == shared[0]:
+            terminal.show(f"{', '.join(shared)}: {render(message, stack.terms)}")
 
 
 def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
@@ -101,8 +112,7 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
     else:
         servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
     results = for_each(lambda each: _server_result(stack, each.login), servers)
-    for server, result in zip(servers, results, strict=True):
-        terminal.show(f"server {server.address}: {result}")
+    _show(stack, [f"server {each.address}" for each in servers], results)
 
 
 def _server_result(stack: Stack, login: Login) -> str:
@@ -110,7 +120,7 @@ def _server_result(stack: Stack, login: Login) -> str:
     if login.lacks_host_key:  # It is trusted on first use, and gets none of the stack's secrets.
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
-        return f"warning: an update would deliver no files: {render(problem, stack.terms)}"
+        return "warning: an update would deliver no files: " + problem
     return "\n  ".join(["login and Python work", *_sudo_warnings(stack, login)])
 
 
@@ -177,7 +187,7 @@ def _check_with_uploads(
     if faults and upload.size:
         return False, "\n  - ".join(["preflight failed:", *faults])
     has_passed, message = _check(stack, plan, member, monitor)
-    return has_passed, "\n  warning: ".join([message, *faults])
+    return has_passed, join("\n  warning: ", [message, *faults])
 
 
 def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) -> tuple[bool, str]:
@@ -213,7 +223,7 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         reason = logins.problem(login) or reason
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
-        return False, render(fault, cluster.terms)
+        return False, fault if sudoers.is_of_password(fault) else render(fault, cluster.terms)
     why = render(reason, cluster.terms)
     if status == 0:
         first = printed.strip().partition("\n")[0][:100]

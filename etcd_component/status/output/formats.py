@@ -2,7 +2,7 @@
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from datetime import UTC, datetime
 from itertools import compress
 from typing import Any
@@ -12,7 +12,6 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import deprecated
 from etcd_component.model.words import join_words
-from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
@@ -22,6 +21,7 @@ from etcd_component.status.findings.backups import unseen_voters
 from etcd_component.status.findings.restores import TWO_CLUSTERS
 from etcd_component.status.findings.unfinished import UNFINISHED
 from etcd_component.status.output import clients, fix_text, postgres, table, zones
+from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row
 from etcd_component.status.triage import fix
 
@@ -111,7 +111,7 @@ def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str
     yield ""
     if not report.findings:
         yield "No drift."
-    for finding in _without_repeats(report.findings):
+    for finding in without_repeats(report.findings):
         yield from _finding_lines(finding, report.cluster.terms, width)
 
 
@@ -127,19 +127,6 @@ def _fix_lines(report: Report, width: int) -> Iterator[str]:
         yield from fix_text.lines(fix.steps_for(side, report), report.cluster, width, title)
     if report.postgres:
         yield from fix_text.lines(report.postgres.fix, report.cluster, width, "Fix for PostgreSQL")
-
-
-def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Merge the equal findings of several members, if their type asks for that."""
-    for finding in findings:
-        if Trait.PRINTED_ONCE not in finding.type.traits:
-            yield finding
-            continue
-        members = [
-            each.member for each in findings if replace(each, member=finding.member) == finding
-        ]
-        if finding.member == members[0]:
-            yield replace(finding, member=", ".join(members))
 
 
 def verdict(report: Report) -> str:

@@ -32,6 +32,7 @@ from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.ssh import sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
@@ -60,7 +61,7 @@ def show(
     ]
     with progress.shown("Listing the backups in all targets"):
         results = for_each(lambda place: _read(*place, access), places)
-    terminal.show(*(text for _, text in results))
+    terminal.show(*dict.fromkeys(text for _, text in results))
     return 0 if all(was_read for was_read, _ in results) else 1
 
 
@@ -89,7 +90,7 @@ def _take(cluster: Cluster) -> str:
             _take_on(voter, ["--local"] if is_further else flags)
             holders.append(voter.name)
         except InspectionError as error:
-            faults.append(f"{voter.name}: {error}")
+            faults.append(f"{voter.name}: " + str(error))
             if isinstance(error, nodes.DeclinedError):
                 split = str(error)
             elif isinstance(error, nodes.AgentError) and not is_further:
@@ -235,6 +236,8 @@ def _read(
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError) as error:
+        if sudoers.is_of_password(str(error)):  # It names its machine, and is shown once.
+            where = f"{cluster.name}: target {name}"
         return False, f"{where}\n  {error}{access.advice(arguments)}"
     return True, join("\n", (where, *table(listing(cluster.name, held), time.time())))
 
@@ -272,12 +275,12 @@ def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO) -> str:
         except nodes.AgentError:
             raise
         except InspectionError as error:
-            faults.append(f"{voter.name}: {error}")
+            faults.append(f"{voter.name}: " + str(error))
     raise ReportedError(_unreachable(cluster, faults))
 
 
 def _unreachable(cluster: Cluster, faults: list[str]) -> str:
-    return (
+    return sudoers.first_of_password(faults) or (
         f"no node of {cluster.name} can be reached ({'; '.join(faults)}); check the machines and"
         " the login"
     )

@@ -33,6 +33,7 @@ from etcd_component.shared.adoption.found import (
 )
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from etcd_component.ssh import sudoers
 from etcd_component.status.discovery import patroni_scopes, uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 
@@ -71,6 +72,8 @@ def run(
     )
     password = connection_flags.root_password(root_password_file, ask=ask_root_password)
     answers = inspect(nodes, InspectionRequest(password or ""))
+    if reason := sudoers.first_of_password(answer.error for answer in answers):
+        raise ReportedError(reason)
     running = [found for answer in answers for found in answer.running]
     proposals = []
     if new_cluster or any(is_beyond_adoption(each) or each.is_on("enable-v2") for each in running):

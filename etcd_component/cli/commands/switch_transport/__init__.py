@@ -17,7 +17,7 @@ from etcd_component.model.login import Transport
 from etcd_component.model.words import join_words
 from etcd_component.observe.connections import switched_logins
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import paths
+from etcd_component.ssh import paths, sudoers
 from etcd_component.state import backend, integrity
 from etcd_component.state.switching import RecordedMachine, StateConversion
 
@@ -116,6 +116,8 @@ def _require_working(source: Stack, logins: Mapping[RecordedMachine, Login]) -> 
         lambda each: switched_logins.compared(each.login, logins[each], is_server=each.is_server),
         tried,
     )
+    if reason := sudoers.first_of_password(each.problem for each in results if each.has_worked):
+        raise ReportedError(reason + f". {_UNCHANGED}")
     failed = {
         f"  {machine.name or 'server'} on {machine.address}: " + result.problem: result.has_worked
         for machine, result in zip(tried, results, strict=True)

@@ -23,7 +23,8 @@ from etcd_component.remote_agent import command_line
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.io.output import AskAnother
-from etcd_component.ssh import client
+from etcd_component.ssh import client, sudoers
+from etcd_component.ssh.errors import InspectionError
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
 from tests.unit.helpers.program.recording import cluster
@@ -298,3 +299,15 @@ def test_a_clock_that_is_behind_hides_no_backup_from_its_verification(targets, m
     backup = targets.add()
     monkeypatch.setattr("time.time", lambda: backup.name.taken - 9 * 3600)
     assert f"{backup.name} was restored" in printed("backup-verify")
+
+
+@pytest.mark.parametrize("command", ["backup", "backups"])
+@pytest.mark.usefixtures("targets")
+def test_a_refused_password_for_sudo_is_shown_once(monkeypatch, command):
+    def run(login, *_):
+        log = "etcd-sudo: it was refused. Fix: repeat it"
+        raise InspectionError(sudoers.refusal(dataclasses.replace(login, sudo=True), log))
+
+    monkeypatch.setattr(backups.nodes, "run_agent", run)
+    text = printed(command, status=1)
+    assert (text.count("it was refused"), "check the machines" in text) == (1, False)
