@@ -199,3 +199,8 @@ def autobase_variables(subnet: str, project: str, stack: str) -> str:
 def sudo_exemption() -> str:
     """The line of sudoers that keeps the secrets of LOGIN out of sudo's log."""
     return _inline("plan/state.md#what-records-secrets", "Defaults:LOGIN")
+
+
+def preflight_with_sudo_password(stack: str) -> str:
+    """The preflight that asks for the password of sudo."""
+    return _filled(_blocks("plan/openssh.md#sudo-passwords")[0], {"prod": stack})

@@ -250,3 +250,7 @@ def test_the_variables_for_autobase():
 
 def test_the_exemption_from_the_log_of_sudo():
     assert documented.sudo_exemption() == "Defaults:LOGIN !log_input, !log_output"
+
+
+def test_the_preflight_with_a_password_for_sudo():
+    assert documented.preflight_with_sudo_password("live") == "etcd-cluster preflight live -K\n"

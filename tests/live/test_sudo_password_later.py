@@ -1,0 +1,102 @@
+"""A site turns passwords for sudo on under a running cluster."""
+
+import re
+
+import pytest
+
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, processes, traces
+from dev.nodes.sudo_passwords import require_password, take_attempts
+from tests.live.conftest import inventory
+from tests.live.hosts import NAMES, NODES
+from tests.live.person import person
+from tests.live.runs import assert_refused, up, words
+from tests.live.sudo_site import PASSWORD, REFUSED, WRONG, stack_of
+from tests.live.sudo_user import program, typed
+
+__all__ = ["person"]
+
+pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+
+RELOGIN = "etcd-cluster relogin"
+
+
+def test_a_stack_of_0_7_needs_one_relogin(nodes, project, person, connect, tmp_path):
+    def declare(count):
+        stack.write(stack.config | inventory(nodes, count, etcd_rm_pkg=True, etcd_backup=True))
+
+    def assert_nothing_is_deleted():
+        declare(2)
+        for refused in (
+            up(stack),
+            stack.attempt("destroy", "--yes"),
+            stack.attempt("destroy", "--yes", "--skip-unreachable"),
+        ):
+            assert refused.status, refused.text
+            assert RELOGIN in words(refused), refused.text
+        declare(3)
+        before = [traces(nodes, number) for number in NODES]
+        assert_refused(stack.destroy(check=False), "sudo: a password is required")
+        assert [traces(nodes, number) for number in NODES] == before
+        assert (processes(nodes, 3), take_attempts(nodes, *NODES)) == (members, 0)
+        client.assert_one_healthy_cluster(*NAMES)
+
+    stack = stack_of(project, person, {})
+    declare(3)
+    with_release(stack, "0.7").up()
+    client, members = connect(stack), processes(nodes, 3)
+    stack.environment |= program(nodes, tmp_path)
+
+    # As long as sudo does not ask, the old launcher is good enough.
+    declare(2)
+    assert RELOGIN not in words(stack.preview())
+    screen = typed(stack, "etcd-cluster destroy -K", ("Destroy the stack", "n"), status=1)
+    assert RELOGIN not in screen
+
+    for number in NODES:
+        require_password(nodes, number, PASSWORD)
+    assert_nothing_is_deleted()
+    # An update gives the new launcher only to the steps that it runs.
+    assert stack.up().changed
+    assert_nothing_is_deleted()
+
+    assert "none of them ran" in stack.action("relogin")
+    declare(2)
+    stack.up()
+    assert processes(nodes, 2) == members[:2]
+    stack.destroy()
+    assert [traces(nodes, number) for number in NODES] == [[]] * 3
+    assert take_attempts(nodes, *NODES) == 0
+
+
+def test_a_stack_with_the_builtin_transport_is_switched(nodes, project, person):
+    both = FIRST, FIRST + 1
+    stack = stack_of(project, person, {"sshTransport": "builtin"} | inventory(nodes, 2))
+    stack.up()
+    members = processes(nodes, 2)
+    for number in both:
+        require_password(nodes, number, PASSWORD)
+
+    stack.edit(etcd_rm_pkg=True)
+    for said in (
+        words(up(stack)),
+        words(stack.preflight()),
+        typed(stack, "etcd-cluster up -K --yes", status=1),
+    ):
+        advice, last, _ = said.partition("NOPASSWD")
+        assert last, said
+        assert re.search("-K.*ETCD_SUDO_ASKPASS.*openssh.*switch-transport", advice), said
+    assert take_attempts(nodes, *both) == 0
+
+    stack.write(stack.config | {"sshTransport": "openssh"})
+    switch, before = "etcd-cluster switch-transport -K", stack.state()
+    assert typed(stack, switch, password=WRONG, status=1).count(REFUSED) == 1
+    assert (take_attempts(nodes, *both), stack.state().changes_since(before)) == (1, {})
+    assert "untested" not in typed(stack, switch)
+    typed(stack, "etcd-cluster up -K --yes --skip-preview")
+    assert processes(nodes, 2) == members
+    typed(stack, "etcd-cluster destroy -K --yes --skip-preview")
+    assert ([traces(nodes, number) for number in both], take_attempts(nodes, *both)) == (
+        [[]] * 2,
+        0,
+    )
