@@ -31,10 +31,10 @@ _AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
 _MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that machine. {_AGAIN}"
 _MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
-_NO_PASSWORD: Final = (
-    f"sudo asks for a password. Fix: {sudoers.GIVE_PASSWORD}. If that is not enough,"
-    f" `pulumi preview` shows the fix; {sudoers.PASSWORD_HELP}"
-)
+_BUILTIN_FAILED: Final = "Process exited with status"
+_NO_PASSWORD: Final = f"sudo asks for a password. Fix: {sudoers.GIVE_PASSWORD}"
+_SWITCH: Final = "That needs the transport openssh, and `etcd-cluster switch-transport`"
+_NOT_ENOUGH: Final = "If that is not enough, `pulumi preview` shows the fix"
 _NO_EXEC: Final = (
     "it could not start a program, for which noexec in sudoers is one cause;"
     " `etcd-cluster preflight` checks that, and shows the fix"
@@ -75,7 +75,8 @@ def explanation(
 
 def _of_login(error: str) -> str:
     if sudoers.ASKS.search(error):
-        return _NO_PASSWORD
+        more = f"{_SWITCH}. {_NOT_ENOUGH}" if _BUILTIN_FAILED in error else _NOT_ENOUGH
+        return f"{_NO_PASSWORD}. {more}; {sudoers.PASSWORD_HELP}"
     if _REFUSED.search(error):
         return _PREVIEW
     # The installed agent takes a Python that it may not start for a missing one.

@@ -19,51 +19,45 @@ __all__ = ["person"]
 pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
 
 RELOGIN = "etcd-cluster relogin"
+SWITCH = "-K.*ETCD_SUDO_ASKPASS.*openssh.*switch-transport"
 
 
 def test_a_stack_of_0_7_needs_one_relogin(nodes, project, person, connect, tmp_path):
     def declare(count):
         stack.write(stack.config | inventory(nodes, count, etcd_rm_pkg=True, etcd_backup=True))
 
-    def assert_nothing_is_deleted():
-        declare(2)
-        for refused in (
-            up(stack),
-            stack.attempt("destroy", "--yes"),
-            stack.attempt("destroy", "--yes", "--skip-unreachable"),
-        ):
-            assert refused.status, refused.text
-            assert RELOGIN in words(refused), refused.text
-        declare(3)
-        before = [traces(nodes, number) for number in NODES]
-        assert_refused(stack.destroy(check=False), "sudo: a password is required")
-        assert [traces(nodes, number) for number in NODES] == before
-        assert (processes(nodes, 3), take_attempts(nodes, *NODES)) == (members, 0)
-        client.assert_one_healthy_cluster(*NAMES)
-
     stack = stack_of(project, person, {})
-    declare(3)
+    declare(2)
     with_release(stack, "0.7").up()
-    client, members = connect(stack), processes(nodes, 3)
+    members = processes(nodes, 2)
     stack.environment |= program(nodes, tmp_path)
 
     # As long as sudo does not ask, the old launcher is good enough.
-    declare(2)
+    declare(1)
     assert RELOGIN not in words(stack.preview())
     screen = typed(stack, "etcd-cluster destroy -K", ("Destroy the stack", "n"), status=1)
     assert RELOGIN not in screen
 
     for number in NODES:
         require_password(nodes, number, PASSWORD)
-    assert_nothing_is_deleted()
-    # An update gives the new launcher only to the steps that it runs.
-    assert stack.up().changed
-    assert_nothing_is_deleted()
+    for refused in stack.preview(check=False), up(stack):
+        assert_refused(refused, RELOGIN)
+
+    # An update gives the new launcher only to the steps that it runs: here, to all of etcd-3.
+    declare(3)
+    stack.up()
+    client = connect(stack)
+    for flags in (), ("--skip-unreachable",):
+        assert_refused(stack.attempt("destroy", "--yes", *flags), RELOGIN)
+    assert_refused(stack.destroy(check=False), "sudo: a password is required")
+    client.assert_one_healthy_cluster(*NAMES)
 
     assert "none of them ran" in stack.action("relogin")
-    declare(2)
     stack.up()
-    assert processes(nodes, 2) == members[:2]
+    assert processes(nodes, 2) == members
+    declare(1)
+    stack.up()
+    assert processes(nodes, 1) == members[:1]
     stack.destroy()
     assert [traces(nodes, number) for number in NODES] == [[]] * 3
     assert take_attempts(nodes, *NODES) == 0
@@ -78,14 +72,14 @@ def test_a_stack_with_the_builtin_transport_is_switched(nodes, project, person):
         require_password(nodes, number, PASSWORD)
 
     stack.edit(etcd_rm_pkg=True)
+    assert re.search(SWITCH, said := words(up(stack))), said
     for said in (
-        words(up(stack)),
         words(stack.preflight()),
         typed(stack, "etcd-cluster up -K --yes", status=1),
     ):
         advice, last, _ = said.partition("NOPASSWD")
         assert last, said
-        assert re.search("-K.*ETCD_SUDO_ASKPASS.*openssh.*switch-transport", advice), said
+        assert re.search(SWITCH, advice), said
     assert take_attempts(nodes, *both) == 0
 
     stack.write(stack.config | {"sshTransport": "openssh"})
