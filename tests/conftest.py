@@ -225,6 +225,7 @@ def separate_logins() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as monkeypatch:
         monkeypatch.setattr(ssh_config, "passwd_home", lambda: None)
         monkeypatch.setattr(denials, "SECONDS", 0)
+        monkeypatch.delenv("ETCD_SUDO_ASKPASS", raising=False)
         yield
 
 

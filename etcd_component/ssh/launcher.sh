@@ -6,7 +6,7 @@
 # other file of this project. It is recorded without indentation, and without the lines that hold only a comment.
 #
 # Variables begin with `_`, so that no assignment changes one that a person has exported for their ProxyCommand.
-# Besides the arguments, which launcher.py explains, the sections share these:
+# POSIX has no local ones. Each belongs to one function, except the arguments, which launcher.py explains, and these:
 #
 #   _own       the private directory of this person
 #   _work      the directory of this process in it
@@ -15,6 +15,8 @@
 #   _proxy     its ProxyJump or ProxyCommand, if any
 #   _forced    the options that outrank it
 #   _hops      the ControlPath of the hops
+#
+# The sections on sudo list theirs.
 
 main() {
 	read_arguments "$@"
@@ -48,6 +50,7 @@ read_arguments() {
 	_via='' _via_port='' _via_user='' _via_key='' _via_name='' _via_pin=''
 	_upload='' _before='' _options='' _learn='' _seconds=5 _pauses='1 3 7' _attempt=etcd
 	while [ $# -gt 1 ]; do
+		# Only the name is evaluated, which launcher.py has written. The value is assigned as it is.
 		eval "_${1%%=*}=\${1#*=}"
 		shift
 	done
@@ -278,8 +281,11 @@ log_in() {
 	for _pause in ${_proxy:+0} $_pauses last; do
 		try_login "$_sharing" && return
 		_log=$(filter_log "$_work/log")
-		case $_pause${_proxy:+ proxy }$_log in
-		last* | *'Permission denied ('* | *'Too many auth'* | *'Host key verif'* | ?' proxy '*'during banner'*) fail_login "$_log" ;;
+		[ "$_pause" != last ] || fail_login "$_log"
+		case $_log in
+		*'Permission denied ('* | *'Too many auth'* | *'Host key verif'*) fail_login "$_log" ;;
+		# A proxy that hangs has used up its long limit.
+		*'during banner'*) [ -z "$_proxy" ] || fail_login "$_log" ;;
 		esac
 		# A shared connection hides what its proxy prints, so with a proxy only the first attempt shares.
 		[ -z "$_proxy" ] || _sharing='-oControlMaster=no -oControlPersist=no'
@@ -379,6 +385,13 @@ send_as_root() {
 # The password passes only through pipes and builtins, and only after sudo's prompt: a sudo that does not ask would
 # hand it to the line, and might record it. `sudo -n` is no way to find that out, because before 0.2.9 sudo-rs counts
 # it as a wrong password.
+#
+#   _event     what sudo has done last: asks, accepts, hangs or ends
+#   _said      its last line before that
+#   _password  what the program has printed
+#   _run       the prefix of the files that the launchers of this run share
+#   _machine   the same for this login
+#   _timer     the process of the running timer
 
 send_with_password() {
 	mkfifo "$_work/stderr" "$_work/askpass" || exit 255
@@ -401,12 +414,14 @@ remote_script() {
 				printf '%s\n' "${line#password }"
 				[ "$line" != start ] || exec cat
 			done
+			# Until its prompt, sudo may be beyond this user's signals. If the shell has ended, so has sudo.
 			for try in 1 2 3 4 5 6 7 8 9; do
 				kill -0 $$ || break
 				kill -KILL "$1" && break
 				sleep 1
 			done
 		}
+		# Descriptor 3 is the session's input. `feed` writes it to 5, a pipe that sudo reads as 4.
 		supervise() {
 			# Linux opens the other end of a pipe by this name.
 			exec 4<&0 5>/proc/self/fd/0
@@ -414,7 +429,7 @@ remote_script() {
 			LANGUAGE=C sudo -S -k -p 'etcd-sudo-asks
 			' sh -c 'echo etcd-sudo-accepts >&2 && read -r start && exec "$@"' sh "$@" <&4 3<&- 4<&- 5>&- &
 			sudo=$!
-			exec >&5 2>/dev/null <&3 4<&- 5>&-
+			exec >&5 2>/dev/null 4<&- 5>&-
 			feed $sudo <&3 &
 			exec >&-
 			wait $sudo
@@ -443,25 +458,23 @@ talk_to_sudo() {
 }
 
 authenticate() {
-	await_sudo
+	await_sudo 60
 	if [ "$_event" = asks ]; then
 		[ "$_attempt" != none ] || give_up 'sudo: a password is required'
+		[ "$(command -v printf)" = printf ] || give_up 'etcd-ssh: /bin/sh has no builtin printf, which a password needs'
 		find_run
 		give_up_after "$_run.refused"
 		read_password
-		lock_attempt
-		printf 'password %s\n' "$_password"
-		await_sudo
-		end_attempt
+		try_password
 	fi
-	[ "$_event" != hangs ] || give_up "sudo: no answer within 60 s; check its PAM modules on $_host"
+	[ "$_event" != hangs ] || give_up "sudo: no answer on $_host; check its PAM modules, and any ForceCommand"
 	[ "$_event" = accepts ]
 }
 
-# Sets _event to asks, accepts, hangs or ends. Other lines go to sudo.log, and the last of them is _said.
+# await_sudo SECONDS: reads up to the next event, and keeps the other lines in sudo.log.
 await_sudo() {
 	_event=ends _said=''
-	start_timer 60 report_hang
+	start_timer "$1" report_hang
 	while [ "$_event" = ends ] && IFS= read -r _text; do
 		case $_text in
 		*etcd-sudo-asks | *etcd-sudo-accepts | *etcd-sudo-hangs) _event=${_text##*-} ;;
@@ -488,8 +501,10 @@ start_timer() {
 count_down() {
 	_left=$1
 	shift
+	# A signal that ends the launcher removes its directory, and so ends the time.
+	trap '' HUP TERM
 	# A `sleep` outlives a stopped timer, so each is short.
-	while [ $((_left -= 1)) -ge 0 ]; do
+	while [ $((_left -= 1)) -ge 0 ] && [ -d "$_work" ]; do
 		sleep 1
 	done
 	"$@"
@@ -511,18 +526,18 @@ give_up_after() {
 	[ ! -s "$1" ] || give_up "$(cat "$1")"
 }
 
-# record_error FILE PROBLEM FIX: launcher_log.py reads this form.
-record_error() {
-	printf 'etcd-sudo: %s. Fix: %s\n' "$2" "$3" >"$_work/error"
-	ln "$_work/error" "$1"
+# give_up_for_run FILE PROBLEM FIX: records the error there for the other launchers. launcher_log.py reads this form.
+give_up_for_run() {
+	printf 'etcd-sudo: %s. Fix: %s\n' "$2" "$3" >"$_work/problem"
+	ln "$_work/problem" "$1"
+	exit 1
 }
 
 # ---- The program that prints the password ----
 
 read_password() {
 	# A program that fails for one machine may work for the others.
-	_failed=$_run.$(echo "$_user@$_host" | cksum | tr ' ' -)
-	give_up_after "$_failed"
+	give_up_after "$_machine.failed"
 	run_askpass >"$_work/askpass" &
 	# From here on, lengths are in bytes, and the variable is not exported even if the person had one of that name.
 	LC_ALL=C
@@ -552,46 +567,56 @@ read_password() {
 # The last line has the status, because a daemon of the program may keep the pipe open.
 # The program's errors are dropped, since they may quote the password.
 run_askpass() {
-	$(command -v setsid) "$ETCD_SUDO_ASKPASS" "$_host" "$_user" </dev/null 2>/dev/null &
-	set -- $!
-	start_timer 30 kill -KILL "$1" "-$1"
-	wait "$1"
+	without_terminal "$ETCD_SUDO_ASKPASS" "$_host" "$_user" </dev/null 2>/dev/null &
+	_program=$!
+	start_timer 30 kill -KILL $_program -$_program
+	wait $_program
 	_status=$?
 	stop_timer
 	printf '\netcd-status %s\n' $_status
 }
 
+# macOS has Perl, but no setsid.
+without_terminal() {
+	command -v setsid >/dev/null && exec setsid "$@"
+	exec perl -MPOSIX -e 'setsid; exec @ARGV; exit 127' -- "$@"
+}
+
 # The error does not quote the variable, into which somebody may have put the password itself.
 reject_askpass() {
-	record_error "$_failed" "sudo on $_host asks for a password, but the program in ETCD_SUDO_ASKPASS $1" \
+	give_up_for_run "$_machine.failed" "sudo on $_host asks for a password, but the program in ETCD_SUDO_ASKPASS $1" \
 		"correct it until \`\"\$ETCD_SUDO_ASKPASS\" $_host $_user\` prints only the password, without a prompt"
-	give_up "$(cat "$_work/error")"
 }
 
 # ---- One wrong password in a run ----
 #
-# The launchers of a run try their passwords one at a time, and none after a refusal. They share three files:
-# $_run.lock names the one whose turn it is, $_run.refused has the error, and $_run.accepted is empty.
+# The launchers of a run try their passwords one at a time, under $_run.lock. After a refusal that lock stays, and
+# $_run.refused has the error.
 
-# A run is a process: the one that our own code names, else Pulumi's engine, whose plugin has started this step.
-find_run() {
-	describe_process $PPID
-	set -- "${ETCD_SUDO_RUN:-$_parent}"
-	describe_process "$1"
-	[ -n "$_started" ] || give_up 'etcd-ssh: this run has ended'
-	_run=$_own/sudo-$1-$_started-$_attempt
+try_password() {
+	lock_attempt
+	# If the session has ended meanwhile, SIGPIPE kills only this subshell, and no attempt is made.
+	if (printf 'password %s\n' "$_password"); then
+		await_sudo 30
+		check_attempt
+	else
+		await_sudo 30
+	fi
+	rm "$_run.lock"
 }
 
-# describe_process PID: sets _parent, and _started, which tells it from an earlier process with that number.
-# shellcheck disable=SC2046,SC2086 # lists of words
-describe_process() {
-	if read -r _text <"/proc/${1:-0}/stat"; then
-		set -- ${_text##*) }
-		_parent=$2 _started=${20}
-	else
-		set -- $(LC_ALL=C TZ=UTC ps -o ppid= -o lstart= -p "$1")
-		_parent=${1:-} _started=${4:-}${5:-}
-	fi
+# Gives up unless the password is known to be right. A site can reword sudo's refusal, so any unknown error is one.
+check_attempt() {
+	case "$_event $_said" in
+	accepts*) true >"$_machine.accepted" ;;
+	ends*' is not in the sudoers'* | ends*' is not allowed to '* | ends*'I/O plugin'*) ;;
+	asks* | 'ends '?*)
+		end_attempts "sudo on $_host has refused the password of $_user (${_said:-it asks again})" \
+			'repeat the command with the right password'
+		;;
+	# A machine that dies in the middle of a run holds up no others.
+	*) [ -e "$_machine.accepted" ] || end_unconfirmed "$_host" ;;
+	esac
 }
 
 lock_attempt() {
@@ -602,12 +627,10 @@ lock_attempt() {
 		_holder=''
 		read -r _holder <"$_run.lock"
 		[ "$_holder" = "$_former" ] || _polls=0
-		# A refusal takes a few seconds. After 20, that machine hangs, or its launcher was killed.
-		[ $((_polls += 1)) -lt 200 ] || end_unclear_attempt "$_holder" 'no answer within 20 s'
-		[ $_polls -le 200 ] || give_up "etcd-ssh: $_run.lock cannot be written"
+		# A launcher that keeps the lock for 40 s was killed.
+		[ $((_polls += 1)) -lt 400 ] || end_unconfirmed "${_holder#* }"
 		sleep 0.1
 	done
-	give_up_after "$_run.refused"
 }
 
 take_lock() (
@@ -615,40 +638,34 @@ take_lock() (
 	echo "$$ $_host" >"$_run.lock"
 )
 
-# unlock HOLDER
-unlock() {
-	read -r _text <"$_run.lock"
-	[ "$_text" != "$1" ] || rm "$_run.lock"
+# end_unconfirmed HOST
+end_unconfirmed() {
+	end_attempts "sudo on $1 has neither accepted nor refused the password" \
+		'check that sudo works there and that the password has not expired, and repeat the command'
 }
 
-# After a refusal the lock stays.
-end_attempt() {
-	case "$_event $_said" in
-	accepts* | ends*' is not in the sudoers'* | ends*' is not allowed to '*)
-		true >"$_run.accepted"
-		unlock "$$ $_host"
-		;;
-	asks* | *incorrect*)
-		record_refusal "sudo on $_host has refused the password of $_user (${_said:-it asks again})" \
-			'repeat the command with the right password'
-		give_up "$(cat "$_work/error")"
-		;;
-	*) end_unclear_attempt "$$ $_host" "${_said:-no answer}" ;;
-	esac
+# end_attempts PROBLEM FIX
+end_attempts() {
+	give_up_for_run "$_run.refused" "$1, so this run makes no further attempt" "$2; see \`etcd-cluster help openssh/sudo-passwords\`"
 }
 
-# end_unclear_attempt HOLDER CAUSE: once a password has worked in this run, a broken machine holds up no others.
-end_unclear_attempt() {
-	if [ -e "$_run.accepted" ]; then
-		unlock "$1"
+# A run is a process: the one that our own code names, else Pulumi's engine, whose plugin has started this step.
+find_run() {
+	_process=${ETCD_SUDO_RUN:-$(process_field $PPID ppid 2)}
+	# The time of its start tells it from an earlier process with that number.
+	_started=$(process_field "$_process" lstart 20)
+	[ -n "$_started" ] || give_up 'etcd-ssh: this run has ended'
+	_run=$_own/sudo-$_process-$_started-$_attempt
+	_machine=$_run.$(echo "$_user@$_host:$_port" | cksum | tr ' ' -)
+}
+
+# process_field PID NAME NUMBER: by its name for ps, or its number after the program's name in /proc. Containers lack ps.
+process_field() {
+	if [ -d /proc/self ]; then
+		sed 's/.*) //' "/proc/${1:-0}/stat" | cut -d ' ' -f "$3"
 	else
-		record_refusal "sudo on ${1#* } has not confirmed the password ($2)" 'check that machine, and repeat the command'
+		TZ=UTC LC_ALL=C ps -o "$2=" -p "$1" | tr -d ' '
 	fi
-}
-
-# record_refusal PROBLEM FIX
-record_refusal() {
-	record_error "$_run.refused" "$1, so this run makes no further attempt" "$2; see \`etcd-cluster help openssh/sudo-passwords\`"
 }
 
 # bash takes the last two from SHELLOPTS, and they would export or print the password.
