@@ -12,7 +12,7 @@ from typing import Any, Final
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, route, sharing
+from etcd_component.ssh import client, route, sharing, sudo_password
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
@@ -104,6 +104,7 @@ class DriftObserver:
                 # The wait for a dead connection must not use up the time of a new one.
                 sharing.drop_if_dead(login, _CONNECT_SECONDS)
                 seconds = SECONDS + _PROXY_SECONDS * route.is_proxied(login)
+                seconds += sudo_password.SECONDS * sudo_password.is_usable(login)
                 self._deadline = max(self._deadline, time.monotonic() + seconds)
             self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)

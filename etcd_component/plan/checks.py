@@ -178,6 +178,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     CheckStage.DELETIONS: [
         retain_option.still_in_effect,
         deletions.outdated_logins,
+        deletions.former_launchers,
         deletions.last_sound_data,
     ],
     CheckStage.LOGINS: [ssh_logins.refused],

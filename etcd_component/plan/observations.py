@@ -37,7 +37,7 @@ class HostingMachine:
     def delay(self, answer: Answer) -> str:
         """Return the reason to wait for this machine; empty if there is none."""
         may_boot = self.is_replaced or (self.moves and self.node.login.boot_seconds)
-        if not (self.is_new or (may_boot and not answer.mismatch)):
+        if answer.is_of_password or not (self.is_new or (may_boot and not answer.mismatch)):
             return ""
         is_booting = CLOUD_INIT in answer.output
         return answer.problem or ("cloud-init has not finished" if is_booting else "")

@@ -35,6 +35,7 @@ class RunContext:
     """A component waits for other resources, which may set up its logins."""
     can_check_restores: bool = True
     """False under mocks that have neither the snapshot nor the state of a restore."""
+    has_sudo_password: bool = False
     stack: str = ""
     """Commands in advice call the stack by this name."""
 

@@ -34,6 +34,13 @@ class Answer:
     """What cures the problem, if that is known."""
     answered_by: str = ""
     """After a mismatch, the name of the machine whose host key was offered, if that is known."""
+    is_of_sudo: bool = False
+    """Whether the login has worked, and its sudo has not."""
+
+    @property
+    def is_of_password(self) -> bool:
+        """Whether sudo did not get a right password, which no further attempt of the run mends."""
+        return sudoers.is_of_password(self.problem)
 
 
 def offered_key(hop: Login, key_type: str = "") -> str:
@@ -95,7 +102,14 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
         mismatch = hop if failed.kind is Kind.HOST_KEY else None
         is_denied = failed.kind is Kind.DENIED or failures.is_from_sshd(log)
         return Answer(
-            login, "", failed.problem, mismatch, is_denied, failed.remedy, failed.answered_by
+            login,
+            "",
+            failed.problem,
+            mismatch,
+            is_denied,
+            failed.remedy,
+            failed.answered_by,
+            is_of_sudo=failed.kind is Kind.SUDO,
         )
     if (ended := launcher_log.read(log)) and ended.words:
         return Answer(login, problem=ended.words)

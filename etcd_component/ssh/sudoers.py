@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 
 from etcd_component.advice.codes import Coded, code_of
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model.login import Login, SudoAttempt, Transport
 from etcd_component.ssh import launcher_log, sudo_password
@@ -31,6 +31,8 @@ _OUT_OF_ORDER = re.compile(
     r"setuid|nosuid|new privileges|container|PAM|expired|plugin|unable to change|command not found"
 )
 """Its errors that no rule cures, as from an unusable runcwd, runchroot or secure_path."""
+_LOCKED = re.compile(r"incorrect (password|authentication) attempt|is your account locked")
+"""With a locked account, PAM may fail all attempts without a prompt."""
 _FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
 NO_EXEC = re.compile(
     r"^(\S*/)?sh: (line )?\d+: (exec: )?(\S*/)?"
@@ -64,17 +66,26 @@ def refusal(login: Login, log: str) -> Failure | None:
     elif (errors := [*_FROM_SUDO.finditer(log)]) and not _FROM_A_COMMAND.search(log):
         said = errors[-1][0].strip().rstrip(".")[:200]
         problem = f"{login.user} cannot become root ({said})"
-        if re.search(r"\btty\b", said, re.IGNORECASE):
-            lines.insert(0, defaults(login, "!requiretty"))
-        elif _OUT_OF_ORDER.search(log):
-            check = "sudo true" if sudo_password.is_usable(login) else "sudo -n true"
-            words = f"as root on {login.host}, mend sudo until `{check}` works for {login.user}"
-            return failure(problem, by_hand(Action.LOOK, words), Kind.SUDO)
-        elif not sudo_password.is_usable(login):
-            return failure(problem, by_hand(Action.OTHER, _ways_to_root(login, log)), Kind.SUDO)
+        return failure(problem, _cure(login, said, log), Kind.SUDO)
     else:
         return None
     return failure(problem, by_hand(Action.OTHER, addition(login, *lines, first=first)), Kind.SUDO)
+
+
+def _cure(login: Login, said: str, log: str) -> Remedy:
+    """Return the remedy for an error of sudo itself."""
+    has_password = sudo_password.is_usable(login)
+    if re.search(r"\btty\b", said, re.IGNORECASE):
+        return by_hand(Action.OTHER, addition(login, defaults(login, "!requiretty"), rule(login)))
+    if _OUT_OF_ORDER.search(log):
+        check = "sudo true" if has_password else "sudo -n true"
+        words = f"as root on {login.host}, mend sudo until `{check}` works for {login.user}"
+        return by_hand(Action.LOOK, words)
+    if _LOCKED.search(log):
+        words = f"check that the account is not locked or expired on {login.host}; {PASSWORD_HELP}"
+        return by_hand(Action.LOOK, words)
+    words = addition(login, rule(login)) if has_password else _ways_to_root(login, log)
+    return by_hand(Action.OTHER, words)
 
 
 def _of_password(login: Login, log: str) -> Failure | None:
@@ -105,18 +116,16 @@ def first_of_password(reasons: Iterable[str]) -> str:
 
 def _ways_to_root(login: Login, log: str) -> str:
     """Return the advice for a login without a password. sudo may have answered in any language."""
-    switch = Text(
-        ". That needs {setting}, and `etcd-cluster switch-transport` for an existing cluster",
-        setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
-    )
-    return Text(
-        "{condition}{give}{switch} ({help}). Or {addition}",
-        condition="" if ASKS.search(log) else "if sudo asks for one, ",
-        give=GIVE_PASSWORD,
-        switch="" if login.uses_openssh else switch,
-        help=PASSWORD_HELP,
-        addition=addition(login, rule(login)),
-    )
+    way = GIVE_PASSWORD
+    if not login.uses_openssh:
+        way = Text(
+            "set {setting}, convert an existing stack with `etcd-cluster switch-transport -K`, and"
+            " from then on {give}",
+            setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
+            give=GIVE_PASSWORD,
+        )
+    condition = "" if ASKS.search(log) else "if sudo asks for a password, "
+    return condition + way + f" ({PASSWORD_HELP}). Or {addition(login, rule(login))}"
 
 
 def not_root(login: Login) -> Failure:

@@ -11,6 +11,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
+from etcd_component.ssh import sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
@@ -74,11 +75,12 @@ def _has_its_disks(instance: Instance) -> bool:
 
 
 def _is_up(instance: Instance) -> bool:
-    """Whether a step could run on its machine."""
+    """Whether a step could run on its machine. A wrong password for sudo leaves none out."""
     try:
-        return not nodes.login_failure(instance.node.login)
+        reason = nodes.login_failure(instance.node.login)
     except InspectionError:
         return False
+    return not reason or sudoers.is_of_password(reason)
 
 
 def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:

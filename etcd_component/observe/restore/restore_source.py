@@ -23,7 +23,7 @@ from etcd_component.shared.restore.kept_data import TIME_SUFFIX
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import agreed_time, how_old, utc
-from etcd_component.ssh import client
+from etcd_component.ssh import client, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.cluster import ClusterRecord
@@ -118,6 +118,8 @@ def _copies(
     previous: ClusterRecord, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
 ) -> list[FoundBackup]:
     """All whole copies of what `from` means. Raises InvalidValue without any."""
+    if isinstance(failed := sudoers.first_of_password(each.failure for each in answers), Failure):
+        raise InvalidValue(failed.problem, failed.remedy)
     now = agreed_time(time.time(), (answer.lead for answer in answers if not answer.failure))
     found = [
         FoundBackup(answer.instance, entry, now) for answer in answers for entry in answer.entries

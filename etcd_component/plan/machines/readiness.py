@@ -22,8 +22,11 @@ from etcd_component.state.records.cluster import ClusterRecord
 def unusable(stack: StackPlan) -> Iterator[Problem]:
     """Refuse machines without a login or their member's data, and warn of doubtful ones."""
     gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
+    yield from _without_password(stack)
     for machine, answer in stack.observed.machines.items():
         login, instance = machine.node.login, machine.instance
+        if answer.is_of_password:
+            continue
         if instance and machine.moves:
             record = stack.previous.cluster(instance.cluster)
             yield from filter(None, [_failed_move(record, instance, answer)])
@@ -51,6 +54,19 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
         yield from replaced_machines.refusals(plan, gone, empty)
 
 
+def _without_password(stack: StackPlan) -> Iterator[Problem]:
+    """Name a failed password for sudo once. It refuses an update that needs the answers."""
+    failed = {each: it for each, it in stack.observed.machines.items() if it.is_of_password}
+    is_needed = any(
+        each.is_new or each.is_replaced or each.moves or each.node.login.lacks_host_key
+        for each in failed
+    )
+    for answer in {each.problem: each for each in failed.values()}.values():
+        yield Problem(
+            "", answer.problem, answer.remedy, is_warning=not is_needed, separator=". Fix: "
+        )
+
+
 def _not_ready(machine: HostingMachine, answer: Answer) -> Problem:
     text = Coded(
         "machine-not-ready",
@@ -69,6 +85,8 @@ def _unchecked(instance: Instance, answer: Answer) -> Problem:
         name=instance.name,
         why=masked(answer.problem),
     )
+    if answer.is_of_sudo:
+        return Problem("", text, answer.remedy, is_warning=True)
     advice = Text(
         "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
         number=instance.rejoin + 1,

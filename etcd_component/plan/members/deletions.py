@@ -6,12 +6,13 @@ from dataclasses import replace
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import either, join
-from etcd_component.model.login import Login
+from etcd_component.model.login import Login, SudoAttempt
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
+from etcd_component.ssh import sudoers
 from etcd_component.ssh.failures import RELOGIN, kind_of
 
 
@@ -44,6 +45,20 @@ def outdated_logins(plan: StackPlan) -> Iterator[Problem]:
         yield replace(_of_logins(outdated), is_warning=_only_warns(plan))
 
 
+def former_launchers(plan: StackPlan) -> Iterator[Problem]:
+    """Warn for the deletions that no review sees, as those of `--replace` and of a destroy."""
+    logins = (each.login for each in plan.previous.deletions if each.login.sudo)
+    is_outdated = any(each.sudo_attempt is SudoAttempt.NONE for each in logins)
+    if plan.run.has_sudo_password and is_outdated and not plan.observed.outdated_logins:
+        text = Coded(
+            "launcher-without-password",
+            "the state has the script for `ssh` of release 0.7, with which a removal or a destroy"
+            " fails where sudo asks for a password",
+        )
+        remedy = Remedy("run {relogin} once, which restarts nothing", relogin=RELOGIN)
+        yield Problem("", text, remedy, is_warning=True, separator=". Fix: ")
+
+
 def no_login_to_leave(plan: StackPlan) -> Iterator[Problem]:
     """Refuse to take back a destroy while a member that leaves has an outdated login."""
     if outdated := plan.observed.outdated_logins:
@@ -65,6 +80,8 @@ def _place(login: Login) -> str:
 
 
 def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
+    if reason := sudoers.first_of_password(each.reason for each in outdated):
+        return Problem("", "Nothing is deleted, because " + reason)
     lines = [
         Coded(
             "recorded-login-fails",

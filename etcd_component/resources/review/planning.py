@@ -16,6 +16,7 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine.run import EngineRun, stack_name
 from etcd_component.resources.messages import display
+from etcd_component.ssh import sudo_password
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -47,6 +48,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         commands=frozenset(run.commands),
         has_prerequisites=run.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
+        has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),
     )
 

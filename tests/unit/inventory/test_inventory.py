@@ -905,7 +905,7 @@ def test_an_inefficient_number_of_voters_gets_a_warning(
         ({"ansible_ssh_common_args": "-J gate"}, "etcd:sshBastion"),
         ({"ansible_ssh_common_args": "-o ProxyCommand=tunnel"}, "etcd:sshTransport set to openssh"),
         ({"ansible_private_key": "x"}, "agent, or with the built-in transport set the secret"),
-        ({"ansible_become_password": "x"}, "sudo must not require a password"),
+        ({"ansible_become_password": "x"}, "give the password with -K"),
     ],
 )
 def test_a_risky_or_ignored_setting_gets_one_warning(

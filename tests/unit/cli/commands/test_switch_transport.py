@@ -232,7 +232,7 @@ def test_pending_operations_and_a_concurrent_update_are_refused(monkeypatch, cap
     pending["deployment"]["pending_operations"] = [{"resource": steps_of(state)["etcd-1-node"]}]
     assert switch(pending, OPENSSH) == (1, [])
 
-    def updating(*_):
+    def updating(*_, **__):
         state["deployment"]["manifest"] = "later"
         return switched_logins.Comparison()
 

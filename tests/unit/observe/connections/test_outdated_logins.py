@@ -16,7 +16,7 @@ from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.state.ssh_logins import OTHER_KEY, as_logged_in, relogin_result
-from tests.unit.helpers.state.transports import updated, with_openssh
+from tests.unit.helpers.state.transports import steps_of, updated, with_openssh
 
 DENIED = failure("admin@host: Permission denied (publickey)", kind=Kind.DENIED)
 SILENT = "Connection timed out"
@@ -39,7 +39,7 @@ def change(request, monkeypatch):
 
 def refusal(exported, model, clusters=None):
     previous = last_update.parse(exported)
-    registered = recorded(model, before=previous).commands
+    registered = steps_of(updated(model, before=exported))
     plan = in_run(stack_plan_of(previous, model), commands=registered, whole_stack=not clusters)
     if clusters:
         own = tuple(replace(model, name=name) for name in clusters)
