@@ -61,7 +61,6 @@ def test_a_cluster_is_inspected_and_adopted(nodes, addresses, project, person, t
     assert take_attempts(nodes, *BOTH) == 1
 
     typed(stack, inspect)
-    print(file.read_text())
     assert CORE not in file.read_text()
     stack.write(stack.config | {"inventory": yaml.safe_load(file.read_text())})
     assert "Cluster etcd is adopted" in typed(stack, "etcd-cluster up -K --yes")

@@ -67,13 +67,12 @@ def run(stack: str, **flags: Any) -> int:
 
 def _show(stack: Stack, titles: list[str], messages: list[str]) -> None:
     """Print the message of each machine, and a refused password once for all of them."""
-    lines = [*zip(titles, messages, strict=True)]
-    for title, message in lines:
-        shared = [title]
-        if sudoers.is_of_password(message):
-            shared = [other for other, each in lines if each == message]
-        if title == shared[0]:
-            terminal.show(f"{', '.join(shared)}: {render(message, stack.terms)}")
+    groups: dict[tuple[str, str], list[str]] = {}
+    for title, message in zip(titles, messages, strict=True):
+        own = "" if sudoers.is_of_password(message) else title
+        groups.setdefault((own, message), []).append(title)
+    for (_, message), group in groups.items():
+        terminal.show(f"{', '.join(group)}: {render(message, stack.terms)}")
 
 
 def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
