@@ -33,7 +33,7 @@ _MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwa
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
 _BUILTIN_FAILED: Final = "Process exited with status"
 _NO_PASSWORD: Final = f"sudo asks for a password. Fix: {sudoers.GIVE_PASSWORD}"
-_SWITCH: Final = "That needs the transport openssh, and `etcd-cluster switch-transport`"
+_SWITCH: Final = "That needs the transport openssh, and `etcd-cluster switch-transport -K`"
 _NOT_ENOUGH: Final = "If that is not enough, `pulumi preview` shows the fix"
 _NO_EXEC: Final = (
     "it could not start a program, for which noexec in sudoers is one cause;"

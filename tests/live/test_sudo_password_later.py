@@ -1,7 +1,5 @@
 """A site turns passwords for sudo on under a running cluster."""
 
-import re
-
 import pytest
 
 from dev.driver.release import with_release
@@ -19,7 +17,8 @@ __all__ = ["person"]
 pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
 
 RELOGIN = "etcd-cluster relogin"
-SWITCH = "-K.*ETCD_SUDO_ASKPASS.*openssh.*switch-transport"
+SWITCH = "etcd-cluster switch-transport -K"
+ADVICE = SWITCH, "with -K", "ETCD_SUDO_ASKPASS"
 
 
 def test_a_stack_of_0_7_needs_one_relogin(nodes, project, person, connect, tmp_path):
@@ -32,9 +31,9 @@ def test_a_stack_of_0_7_needs_one_relogin(nodes, project, person, connect, tmp_p
     members = processes(nodes, 2)
     stack.environment |= program(nodes, tmp_path)
 
-    # As long as sudo does not ask, the old launcher is good enough.
+    # As long as sudo does not ask, the old launcher is no reason to refuse.
     declare(1)
-    assert RELOGIN not in words(stack.preview())
+    assert "warning: the state has the script for `ssh` of release 0.7" in words(stack.preview())
     screen = typed(stack, "etcd-cluster destroy -K", ("Destroy the stack", "n"), status=1)
     assert RELOGIN not in screen
 
@@ -71,26 +70,29 @@ def test_a_stack_with_the_builtin_transport_is_switched(nodes, project, person):
     for number in both:
         require_password(nodes, number, PASSWORD)
 
-    stack.edit(etcd_rm_pkg=True)
-    assert re.search(SWITCH, said := words(up(stack))), said
+    stack.edit(etcd_rm_pkg=True, etcd_safeguard=True)
+    said = words(up(stack))
+    assert all(each in said for each in ADVICE), said
     for said in (
         words(stack.preflight()),
         typed(stack, "etcd-cluster up -K --yes", status=1),
     ):
         advice, last, _ = said.partition("NOPASSWD")
         assert last, said
-        assert re.search(SWITCH, advice), said
+        assert all(each in advice for each in ADVICE), said
     assert take_attempts(nodes, *both) == 0
 
     stack.write(stack.config | {"sshTransport": "openssh"})
-    switch, before = "etcd-cluster switch-transport -K", stack.state()
-    assert typed(stack, switch, password=WRONG, status=1).count(REFUSED) == 1
+    before = stack.state()
+    assert typed(stack, SWITCH, password=WRONG, status=1).count(REFUSED) == 1
     assert (take_attempts(nodes, *both), stack.state().changes_since(before)) == (1, {})
-    assert "untested" not in typed(stack, switch)
+    assert "untested" not in typed(stack, SWITCH)
     typed(stack, "etcd-cluster up -K --yes --skip-preview")
     assert processes(nodes, 2) == members
-    typed(stack, "etcd-cluster destroy -K --yes --skip-preview")
-    assert ([traces(nodes, number) for number in both], take_attempts(nodes, *both)) == (
-        [[]] * 2,
-        0,
-    )
+
+    advice = typed(stack, "etcd-cluster destroy -K", status=1).partition("then:")[2]
+    stack.edit(etcd_safeguard=False)
+    for line in advice.split("&&"):
+        typed(stack, f"{line} --yes --skip-preview")
+    assert [traces(nodes, number) for number in both] == [[]] * 2
+    assert take_attempts(nodes, *both) == 0

@@ -38,6 +38,7 @@ def test_a_new_login_waits_for_the_servers_and_a_rolling_restart_does_not(
         stack.environment |= program(nodes, tmp_path, wrong)
         said = story.up(etcd_snapshot_count=count, **story.changed(password_generation=2))
         assert (REFUSED in said, CORE in said) == (bool(wrong), False), said
+        assert "if it is gone" not in said
         assert {*before}.isdisjoint(processes(nodes, 3))
         return take_attempts(nodes, *NODES), take_attempts(nodes, *pair.numbers)
 

@@ -15,6 +15,7 @@ from etcd_component.cli import terminal
 from etcd_component.cli.commands import relogin
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
+from etcd_component.cli.prompts import askpass
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import scopes
@@ -75,7 +76,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
                 " {also} to false, then: etcd-cluster up {stack} && etcd-cluster destroy {stack}",
                 name=min(protected),
                 also=either("(in a program: safeguard, and protect)", "and `protect`"),
-                stack=stack,
+                stack=_with_flags(stack),
             )
         )
     if from_0_1.pending(previous):
@@ -116,6 +117,10 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if closing:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
+
+
+def _with_flags(stack: str) -> str:
+    return " ".join([stack, *askpass.flags()])
 
 
 def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
@@ -211,7 +216,8 @@ def _say_what_went_away(
         if not is_gone:
             continue
         port = route.effective(login).port
-        mend = f"{failures.open_port(port)}. Then run `etcd-cluster destroy {stack}` again"
+        again = f"etcd-cluster destroy {_with_flags(stack)}"
+        mend = f"{failures.open_port(port)}. Then run `{again}` again"
         if sign := signs_of_life.of_machine(previous, login.host):
             terminal.say(
                 f"The machine {login.host} runs ({sign}), but SSH failed during the destroy."

@@ -18,6 +18,7 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
+from etcd_component.ssh.failures import Kind, kind_of
 
 Reports = Mapping[str, DeliveryReport]
 """What one client has on its servers, by their addresses."""
@@ -210,7 +211,9 @@ def _obstacle(
 def _of_server(
     client: Client, address: str, report: DeliveryReport, successor: Successor
 ) -> Iterator[HandoverObstacle]:
-    if not report.has_answered:
+    if kind_of(report.error) is Kind.SUDO:  # The server runs, and the error has its own fix.
+        yield _obstacle(address, Reason.NO_ANSWER, f"{address}: {report.error}")
+    elif not report.has_answered:
         fix = f"bring it back, or delete it from the `hosts` of {client.name} if it is gone"
         text = f"{address} does not answer ({report.error})"
         yield _obstacle(address, Reason.NO_ANSWER, text, fix)
