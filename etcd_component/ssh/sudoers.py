@@ -66,6 +66,8 @@ def refusal(login: Login, log: str) -> Failure | None:
     elif (errors := [*_FROM_SUDO.finditer(log)]) and not _FROM_A_COMMAND.search(log):
         said = errors[-1][0].strip().rstrip(".")[:200]
         problem = f"{login.user} cannot become root ({said})"
+        if ASKS.search(said):
+            problem = Coded("sudo-without-password", "{problem}", problem=problem)
         return failure(problem, _cure(login, said, log), Kind.SUDO)
     else:
         return None
@@ -107,6 +109,11 @@ def _of_password(login: Login, log: str) -> Failure | None:
 def is_of_password(reason: str) -> bool:
     """Return whether a login has failed only because its sudo did not get the given password."""
     return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
+
+
+def lacks_password(reason: str) -> bool:
+    """Return whether a login has failed because its sudo asks, and no password was given."""
+    return code_of(reason) == "sudo-without-password"
 
 
 def first_of_password(reasons: Iterable[str]) -> str:

@@ -271,6 +271,9 @@ def unreachable(
         raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")
+    # With a forgotten -K, the state would go, and all members would stay.
+    if all(reasons.values()) and (asks := [*filter(sudoers.lacks_password, reasons.values())]):
+        raise ReportedError(asks[0] + ". No changes were made")
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
 
 

@@ -12,6 +12,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
+from etcd_component.ssh.failures import Kind, kind_of
 
 _PENDING = "which also applies any pending settings of PostgreSQL"
 
@@ -136,7 +137,7 @@ def _restart(client: Client, where: str) -> Iterator[str]:
 def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str]:
     planned = _receiving(plan, client)
     for address, report in reports.items():
-        if not report.has_answered:
+        if not report.has_answered and kind_of(report.error) is not Kind.SUDO:
             yield f"{address} does not answer, and gets any new files later ({report.error})"
         elif report.error:
             yield f"{address} may not get the files of {client.name} ({report.error})"

@@ -82,6 +82,16 @@ def test_a_destroy_skips_no_machine_for_a_wrong_password(site):
     assert len(site.lines("attempts")) == 1
 
 
+def test_a_destroy_does_not_skip_all_machines_for_a_forgotten_password(monkeypatch):
+    asks = sudoers.refusal(login(), "sudo: a password is required")
+    reasons = {"asks": asks, "dead": "Connection timed out", "open": ""}
+    monkeypatch.setattr(logins, "problem", lambda each: reasons[each.host])
+    uninstalls = [Uninstall(each, each, login(each)) for each in reasons]
+    with pytest.raises(ReportedError, match=r"with -K.*No changes were made"):
+        destroy.unreachable(uninstalls[:2])
+    assert destroy.unreachable(uninstalls).keys() == {"asks", "dead"}
+
+
 def test_a_launcher_of_0_7_is_found_without_an_attempt_and_only_where_sudo_asks(site):
     old = sudo_password.as_recorded(login(), "a former launcher")
     with pytest.raises(ReportedError, match="etcd-cluster relogin"):
