@@ -551,7 +551,7 @@ read_password() {
 	_password=${_password%"$_return"}
 	case $_end in
 	'etcd-status 0') ;;
-	'etcd-status 126' | 'etcd-status 127') reject_askpass 'cannot be run' ;;
+	'etcd-status 126' | 'etcd-status 127') reject_askpass 'is missing, or not executable' ;;
 	'etcd-status 137') reject_askpass 'was killed, or has not ended within 30 s' ;;
 	'etcd-status '*) reject_askpass "has failed with ${_end#etcd-}" ;;
 	*) reject_askpass 'has printed more than one line' ;;

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.advice.text import Text, parameter
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.model.login import Login, SudoAttempt, Transport
 from etcd_component.ssh import launcher_log, sudo_password
 from etcd_component.ssh.failures import NOT_ROOT, RELOGIN, Failure, Kind, failure
@@ -126,8 +126,9 @@ def _ways_to_root(login: Login, log: str) -> str:
     way = GIVE_PASSWORD
     if not login.uses_openssh:
         way = Text(
-            "set {setting}, convert an existing stack with `etcd-cluster switch-transport -K`, and"
-            " from then on {give}",
+            "set {setting}{place}, run `etcd-cluster switch-transport -K` if the stack has had an"
+            " update, and from then on {give}",
+            place=either(" in the stack file", ""),
             setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
             give=GIVE_PASSWORD,
         )

@@ -53,8 +53,9 @@ _SSH_PASSWORD: Final = (
     "SSH passwords are not supported; run `ssh-copy-id USER@HOST` once for each machine"  # noqa: S105
 )
 _SUDO_PASSWORD: Final = (
-    f"the password is never stored; {sudoers.GIVE_PASSWORD} ({sudoers.PASSWORD_HELP}). Or as root"
-    " on each machine, run `visudo` and add the line `USER ALL=(ALL) NOPASSWD: ALL` at the very end"
+    "keep it out of the stack file, which Pulumi copies into its history. Instead,"
+    f" {sudoers.GIVE_PASSWORD} ({sudoers.PASSWORD_HELP}). Or as root on each machine, run `visudo`"
+    " and add the line `USER ALL=(ALL) NOPASSWD: ALL` at the very end"
 )
 _SUDO: Final = "commands run as root, with plain sudo"
 _HOST_KEYS: Final = Text("host keys are checked unless {etcd:sshHostKeyChecking} is false")

@@ -111,7 +111,7 @@ def test_old_refusals_are_removed_only_after_their_run(site):
     ("script", "words"),
     [
         (f"{RIGHT}; {RIGHT} >&2; exit 4", "has failed with status 4"),
-        ("exec /none", "cannot be run"),
+        ("exec /none", "is missing, or not executable"),
         ("", "has printed no password"),
         ("echo", "has printed no password"),
         (f"{RIGHT}; echo url: none", "has printed more than one line"),
@@ -130,7 +130,7 @@ def test_a_bad_program_costs_no_attempt_and_holds_up_only_its_machine(site, scri
 
 def test_a_password_in_the_variable_itself_is_not_repeated(site, monkeypatch):
     monkeypatch.setenv(ASKPASS, "hunter2")
-    assert "cannot be run" in problem(done := step())
+    assert "is missing, or not executable" in problem(done := step())
     assert "hunter2" not in done.stderr
 
 
