@@ -1,6 +1,7 @@
 """The launcher answers sudo's prompt, and spends one wrong password in a run."""
 
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -9,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from etcd_component.manual import topics
 from etcd_component.ssh import launcher, launcher_log, sharing
 from etcd_component.ssh.sudo_password import ASKPASS, RUN
 from tests.integration.sudo.fake_site import RIGHT, WRONG, login, site, step
@@ -45,6 +47,13 @@ def test_a_sudo_that_does_not_ask_needs_no_program_and_outlasts_a_refusal(site):
 @pytest.mark.parametrize("ending", ["", r"\r\n"])
 def test_any_line_ending_will_do(site, ending):
     site.askpass(f"printf '%s{ending}' \"$({RIGHT})\"")
+    assert step().stdout == "input\n"
+
+
+def test_the_manuals_program_takes_the_first_line_of_an_entry(site, monkeypatch):
+    section = topics.find("openssh/sudo-passwords").text
+    monkeypatch.setenv(ASKPASS, site.program("example", re.search("#!/bin/sh[^`]*", section)[0]))
+    site.program("pass", f'#!/bin/sh\n[ "$*" = "show sudo/admin@node" ] && {RIGHT} && echo a note')
     assert step().stdout == "input\n"
 
 
