@@ -61,9 +61,10 @@ def _without_password(stack: StackPlan) -> Iterator[Problem]:
         each.is_new or each.is_replaced or each.moves or each.node.login.lacks_host_key
         for each in failed
     )
-    for text, remedy in {each.problem: each.remedy for each in failed.values()}.items():
-        place = ", ".join(each.name for each, answer in failed.items() if answer.problem == text)
-        yield Problem(place, text, remedy, is_warning=not is_needed, separator=". Fix: ")
+    if first := next(iter(failed.values()), None):
+        text = Coded("machines-without-sudo", "not checked, because {why}", why=first.problem)
+        place = ", ".join(each.name for each in failed)
+        yield Problem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
 
 
 def _not_ready(machine: HostingMachine, answer: Answer) -> Problem:

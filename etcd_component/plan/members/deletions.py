@@ -81,7 +81,8 @@ def _place(login: Login) -> str:
 
 def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
     if reason := sudoers.first_of_password(each.reason for each in outdated):
-        return Problem("", "Nothing is deleted, because " + reason)
+        text = Coded("deletions-without-sudo", "Nothing is deleted, because {why}", why=reason)
+        return Problem("", text)
     lines = [
         Coded(
             "recorded-login-fails",

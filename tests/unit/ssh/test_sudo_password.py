@@ -117,7 +117,7 @@ def test_a_refused_password_is_neither_a_boot_nor_a_replaced_machine(is_new):
     assert not any(machine.delay(answer) for machine, answer in answers.items())
     plan = checked(having_seen(stack_plan_of(None, MODEL), machines=answers), CheckStage.MACHINES)
     (problem,) = *plan.refusals, *plan.warnings
-    assert (problem, problem.is_warning) == (Code("sudo-password-fails"), not is_new)
+    assert (problem, problem.is_warning) == (Code("machines-without-sudo"), not is_new)
 
 
 @pytest.mark.parametrize(("reason", "is_up"), [(REFUSED, True), ("Connection refused", False)])
@@ -143,7 +143,8 @@ def test_deletions_with_the_launcher_of_0_7_need_one_relogin(monkeypatch):
 
     monkeypatch.setattr(logins, "problem", problem)
     state = json.loads(json.dumps(updated(MODEL)).replace(json.dumps(launcher.script()), '"0.7"'))
-    assert reviewed("etcd-2-member") == ([Code("sudo-needs-relogin")], [])
+    refusal = Code("deletions-without-sudo", why=Code("sudo-needs-relogin"))
+    assert reviewed("etcd-2-member") == ([refusal], [])
     assert reviewed() == ([], [Code("launcher-without-password")])
     assert (reviewed(has_password=False), attempts()) == (([], []), {SudoAttempt.NONE})
     editing.rewrite_launchers(state["deployment"])

@@ -69,7 +69,7 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
     """Take a backup of each cluster now. Raises ReportedError at the end, if one has failed."""
     clusters = _with_backups(Stack(stack, **flags), cluster)
     if errors := [error for chosen in clusters if (error := _take(chosen))]:
-        raise ReportedError("\n".join(errors))
+        raise ReportedError(join("\n", errors))
 
 
 def _take(cluster: Cluster) -> str:
