@@ -19,8 +19,11 @@ def engine() -> int | None:
 
 
 def has_ended(pid: int) -> bool:
-    """Return whether no process has this ID."""
-    return _process(pid) is None
+    """Return whether no process of this user has this ID."""
+    with suppress(ProcessLookupError, PermissionError):
+        os.kill(pid, 0)
+        return False
+    return True
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:

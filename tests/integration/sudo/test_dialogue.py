@@ -104,7 +104,7 @@ def test_a_launcher_that_outlives_its_run_makes_no_attempt(site):
     assert (step().stderr, site.lines("answered")) == ("etcd-ssh: this run has ended\n", [])
 
 
-def test_old_refusals_are_removed_only_after_their_run(site):
+def test_old_refusals_are_removed_only_after_their_run(site, monkeypatch):
     site.askpass(WRONG)
     with site.run():
         step()
@@ -112,6 +112,8 @@ def test_old_refusals_are_removed_only_after_their_run(site):
         os.utime(file, (0, 0))
         sharing._remove_leftovers()
         assert "wrong" not in file.read_text()
+    # A program for each of hundreds of files would use up the limit of a login.
+    monkeypatch.delattr(subprocess, "Popen")
     sharing._remove_leftovers()
     assert not file.exists()
 
