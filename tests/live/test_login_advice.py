@@ -111,7 +111,7 @@ def test_a_new_cluster_behind_a_bastion_follows_all_advice(nodes, project, tmp_p
         for refused in stack.preview(check=False), stack.preflight():
             print(refused.text[-1200:])
             assert refused.status != 0
-            assert "Fix: as root on" in refused.text
+            assert "Or as root on" in refused.text
             assert "Traceback" not in refused.text
         follow_sudo_advice(nodes, FIRST, refused.text)
         stack.up()
