@@ -23,6 +23,8 @@ _ONLY_RSA = re.compile(r"no matching host key type found\. Their offer: (\S*rsa-
 _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.MULTILINE)
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED = re.compile(r"^Connection (closed|reset) by (?P<peer>\S+)", re.MULTILINE)
+_BROKEN = re.compile(r"Connection to \S+ port \d+: Broken pipe")
+"""The same, if `ssh` writes before it has seen the close."""
 _THROTTLED = re.compile(r"banner line 0: (Not allowed at this time|Exceeded MaxStartups)")
 _NO_ALGORITHM = re.compile(r"no matching (.+?) found\. Their offer: \S*")
 _ALGORITHM_KEYWORDS = {
@@ -182,7 +184,7 @@ def _of_sshd(login: Login, log: str) -> Failure | None:
             Action.OTHER, words if login.uses_openssh else f"{words}, and " + USE_OPENSSH
         )
         return failure(f"`ssh` and sshd have no algorithm in common ({offer[0]})", remedy)
-    if GREETED in log and (_CLOSED.search(log) or not login.uses_openssh):
+    if GREETED in log and (_CLOSED.search(log) or _BROKEN.search(log) or not login.uses_openssh):
         words = f"look for the cause in the log of sshd on {login.host}"
         problem = "sshd has denied the login, as with /run/nologin or an expired account"
         return failure(problem, by_hand(Action.LOOK, words))

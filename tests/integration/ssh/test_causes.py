@@ -97,6 +97,15 @@ def test_an_sshd_that_greets_and_closes_has_denied_the_login(either):
             assert "sshd has denied" in reason(replace(either, port=port, bastion=bastion))
 
 
+def test_it_is_a_denial_too_if_ssh_writes_before_it_sees_the_close(login):
+    log = (
+        "debug1: Authenticating to node:22 as 'root'\n"
+        "ssh_dispatch_run_fatal: Connection to UNKNOWN port 65535: Broken pipe\n"
+        "etcd-ssh: no login as root@node port 22 through a proxy\n"
+    )
+    assert "sshd has denied" in nodes.failure_reason(login, 255, log)
+
+
 def test_a_penalty_is_no_dead_machine(either, tmp_path):
     with closing_port(b"Not allowed at this time\r\n") as port:
         for bastion in None, either:
