@@ -9,9 +9,9 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
-from etcd_component.status.findings.local_clock import LOCAL_CLOCK
-from etcd_component.status.findings.members import NOT_HEALTHY
-from etcd_component.status.findings.no_answer import NOT_INSPECTED, SSH_LIMIT
+from etcd_component.status.findings.machines.local_clock import LOCAL_CLOCK
+from etcd_component.status.findings.members.health import NOT_HEALTHY
+from etcd_component.status.findings.members.no_answer import NOT_INSPECTED, SSH_LIMIT
 from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import Finding, Report
 

@@ -12,11 +12,11 @@ from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.witnesses import with_silent_machines, witnesses
-from etcd_component.status.findings.backups import newest_backups
-from etcd_component.status.findings.causes import diagnosed
-from etcd_component.status.findings.links import unreliable_voters
-from etcd_component.status.findings.sides import sides_of
-from etcd_component.status.findings.unrecorded_members import successor
+from etcd_component.status.findings.backups.outdated import newest_backups
+from etcd_component.status.findings.cluster.sides import sides_of
+from etcd_component.status.findings.machines.causes import diagnosed
+from etcd_component.status.findings.machines.links import unreliable_voters
+from etcd_component.status.findings.members.unrecorded import successor
 from etcd_component.status.results import ClusterView, Observation, Report, Row
 from etcd_component.status.triage.pipeline import findings_of
 from etcd_component.status.triage.situation import situation_of

@@ -13,7 +13,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.shared.backups import backup
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members import gate
-from etcd_component.status.findings import members
+from etcd_component.status.findings.members import health as members
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -3,33 +3,36 @@
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum, auto
 
-from etcd_component.status.findings.backups import backup_findings
-from etcd_component.status.findings.ca_expiry import ca_expiry_findings
-from etcd_component.status.findings.causes import cause_findings
+from etcd_component.status.findings.backups.future_dated import future_findings
+from etcd_component.status.findings.backups.outdated import backup_findings
 from etcd_component.status.findings.clients.copies import copy_findings
 from etcd_component.status.findings.clients.handovers import handover_findings
 from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
-from etcd_component.status.findings.cluster import cluster_findings
-from etcd_component.status.findings.defrag import defrag_findings
-from etcd_component.status.findings.disks import space_findings
-from etcd_component.status.findings.failed_probes import probe_findings
-from etcd_component.status.findings.future_backups import future_findings
-from etcd_component.status.findings.local_clock import clock_findings
-from etcd_component.status.findings.lost_writes import lost_write_findings
-from etcd_component.status.findings.members import member_findings
-from etcd_component.status.findings.mounts import mount_findings
-from etcd_component.status.findings.no_answer import limit_findings
+from etcd_component.status.findings.cluster.ca_expiry import ca_expiry_findings
+from etcd_component.status.findings.cluster.defrag import defrag_findings
+from etcd_component.status.findings.cluster.health import cluster_findings
+from etcd_component.status.findings.cluster.split_brain import split_findings
+from etcd_component.status.findings.cluster.zones import zone_findings
+from etcd_component.status.findings.machines.causes import cause_findings
+from etcd_component.status.findings.machines.disks import space_findings
+from etcd_component.status.findings.machines.failed_probes import probe_findings
+from etcd_component.status.findings.machines.local_clock import clock_findings
+from etcd_component.status.findings.machines.mounts import mount_findings
+from etcd_component.status.findings.members.health import member_findings
+from etcd_component.status.findings.members.lost_writes import lost_write_findings
+from etcd_component.status.findings.members.no_answer import limit_findings
+from etcd_component.status.findings.members.unrecorded import unrecorded_findings
+from etcd_component.status.findings.operations.restores import restore_findings
+from etcd_component.status.findings.operations.unfinished import (
+    adoption_findings,
+    unfinished_findings,
+)
+from etcd_component.status.findings.operations.unformed import bootstrap_findings, login_findings
 from etcd_component.status.findings.postgres.compatibility import release_findings, time_findings
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
-from etcd_component.status.findings.restores import restore_findings
-from etcd_component.status.findings.split_brain import split_findings
-from etcd_component.status.findings.unfinished import adoption_findings, unfinished_findings
-from etcd_component.status.findings.unformed import bootstrap_findings, login_findings
-from etcd_component.status.findings.unrecorded_members import unrecorded_findings
-from etcd_component.status.findings.zones import zone_findings
 from etcd_component.status.results import Finding
 
 

@@ -16,10 +16,10 @@ from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import described_size as size
 from etcd_component.shared.values.times import utc
-from etcd_component.status.findings import defrag, split_brain
-from etcd_component.status.findings.backups import unseen_voters
-from etcd_component.status.findings.restores import TWO_CLUSTERS
-from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.findings.backups.outdated import unseen_voters
+from etcd_component.status.findings.cluster import defrag, split_brain
+from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
+from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.output import clients, fix_text, postgres, table, zones
 from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row

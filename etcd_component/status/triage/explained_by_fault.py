@@ -6,9 +6,9 @@ from dataclasses import replace
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
 from etcd_component.shared.diagnosis.disks import DISK_ERRORS
 from etcd_component.shared.diagnosis.finding_type import Condition, Trait
-from etcd_component.status.findings.lost_writes import crashed_leaders, members_ahead
-from etcd_component.status.findings.mounts import mount_first
-from etcd_component.status.findings.units import UNIT_DOWN
+from etcd_component.status.findings.machines.mounts import mount_first
+from etcd_component.status.findings.members.lost_writes import crashed_leaders, members_ahead
+from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
 
 

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from etcd_component.shared.diagnosis.finding_type import Condition, Trait
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.findings.nodes import DATA_LOST
-from etcd_component.status.findings.restores import former_cluster, missed_restore
-from etcd_component.status.findings.units import UNIT_DOWN
+from etcd_component.status.findings.nodes.inspection import DATA_LOST
+from etcd_component.status.findings.nodes.units import UNIT_DOWN
+from etcd_component.status.findings.operations.restores import former_cluster, missed_restore
 from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
 
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})

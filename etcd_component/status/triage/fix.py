@@ -10,8 +10,8 @@ from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.findings.no_answer import NO_ANSWER, NOT_INSPECTED
-from etcd_component.status.findings.split_brain import steps_to_keep
+from etcd_component.status.findings.cluster.split_brain import steps_to_keep
+from etcd_component.status.findings.members.no_answer import NO_ANSWER, NOT_INSPECTED
 from etcd_component.status.results import Finding, RemedyKind, Report
 
 

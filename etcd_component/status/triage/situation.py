@@ -16,10 +16,10 @@ from etcd_component.shared.operations.operations import (
     Trouble,
     quorum_troubles,
 )
-from etcd_component.status.findings.causes import diagnosed
-from etcd_component.status.findings.lost_writes import crashed_leaders
-from etcd_component.status.findings.mounts import mount_first
-from etcd_component.status.findings.nodes import NOT_FINISHED
+from etcd_component.status.findings.machines.causes import diagnosed
+from etcd_component.status.findings.machines.mounts import mount_first
+from etcd_component.status.findings.members.lost_writes import crashed_leaders
+from etcd_component.status.findings.nodes.inspection import NOT_FINISHED
 from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind, Row
 from etcd_component.status.triage.explained_by_fault import hide_by_missing_mounts
 from etcd_component.status.triage.symptoms import SEE_CAUSE

@@ -7,7 +7,7 @@ from itertools import groupby
 from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
 from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.operations.operations import Trouble
-from etcd_component.status.findings.no_answer import NO_ANSWER
+from etcd_component.status.findings.members.no_answer import NO_ANSWER
 from etcd_component.status.results import ClusterView, Finding
 
 SEE_CAUSE = by_hand(Action.REFER, "see the cause above")

@@ -24,7 +24,7 @@ from etcd_component.monitoring.bundle import files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 from etcd_component.shared.backups.backup import GRACE
 from etcd_component.shared.members.gate import LAG
-from etcd_component.status.findings.members import EXPIRY_DAYS
+from etcd_component.status.findings.members.health import EXPIRY_DAYS
 from tests.unit.helpers.clients.bundles import ADDRESSES, TARGETS, monitored
 from tests.unit.helpers.program.recording import cluster, recorded
 

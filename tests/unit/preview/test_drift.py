@@ -25,8 +25,8 @@ from etcd_component.state.decoding.stack import from_export
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes
 from etcd_component.status.collect.members import ClusterStatus
-from etcd_component.status.findings.files import UNIT
-from etcd_component.status.findings.members import NOT_HEALTHY
+from etcd_component.status.findings.members.health import NOT_HEALTHY
+from etcd_component.status.findings.nodes.files import UNIT
 from etcd_component.status.results import Finding, Observation
 from tests.unit.helpers.plan.plans import plan_of, plan_with
 from tests.unit.helpers.program.recording import cluster, recorded

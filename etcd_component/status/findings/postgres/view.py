@@ -9,7 +9,7 @@ from etcd_component.shared.diagnosis.rejections import Rejection
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
-from etcd_component.status.findings.restores import TWO_CLUSTERS
+from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.triage.fix import runnable
 

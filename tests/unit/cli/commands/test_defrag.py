@@ -9,7 +9,7 @@ from etcd_component.model import Client, Defrag
 from etcd_component.model.rbac import NO_KEYS
 from etcd_component.shared.protocol.facts import DefragFacts, Facts
 from etcd_component.status.collect import desired, nodes
-from etcd_component.status.findings.defrag import defrag_findings
+from etcd_component.status.findings.cluster.defrag import defrag_findings
 from etcd_component.status.results import ClusterView, Row
 from tests.unit.cli.fake_nodes import Nodes, fake
 from tests.unit.cli.stacks import run, state_of

@@ -10,7 +10,7 @@ import pytest
 from dev.reference.findings_page import declared_types
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.status.findings.finders import FINDERS, FinderStage
-from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import Finding, RemedyKind
 from tests.unit.helpers.source_code import PACKAGE, called, imports, sources
 

@@ -21,11 +21,11 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.findings.local_clock import is_hidden_by_clock
-from etcd_component.status.findings.no_answer import no_answer, not_inspected
-from etcd_component.status.findings.nodes import NOT_FINISHED, node_findings
-from etcd_component.status.findings.quorum_advice import regain_quorum
-from etcd_component.status.findings.units import UNIT_DOWN
+from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
+from etcd_component.status.findings.members.no_answer import no_answer, not_inspected
+from etcd_component.status.findings.members.quorum_advice import regain_quorum
+from etcd_component.status.findings.nodes.inspection import NOT_FINISHED, node_findings
+from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import (
     RUN_UPDATE,
     ClusterView,

@@ -15,7 +15,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.members import next_start
 from etcd_component.shared.members.next_start import StartObstacle, described
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Finding, Row
 
 CANNOT_RESTART = FindingType(

@@ -22,7 +22,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.findings.edit_advice import correction
+from etcd_component.status.findings.operations.edit_advice import correction
 from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding, RemedyKind, Row
 
 UNFINISHED = {

@@ -13,7 +13,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
-from etcd_component.status.findings.future_backups import future_findings
+from etcd_component.status.findings.backups.future_dated import future_findings
 from etcd_component.status.output import formats
 from etcd_component.status.results import ClusterView
 from etcd_component.status.triage import fix

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, overwritten
-from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import ClusterView, Finding, Row
 
 WRITES_ONLY_HERE = FindingType(

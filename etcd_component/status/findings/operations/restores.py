@@ -9,7 +9,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section, T
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import ClusterView, Finding, Observation
 
 MISSED_RESTORE = FindingType(

@@ -7,7 +7,7 @@ from etcd_component.shared.members.sides import Account, Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.findings.restores import missed_restore
+from etcd_component.status.findings.operations.restores import missed_restore
 from etcd_component.status.results import Observation
 
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import pytest
 
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
-from etcd_component.status.findings.backups import newest_backups, target_findings
+from etcd_component.status.findings.backups.outdated import newest_backups, target_findings
 
 HOUR, DAY = 3600, 86400
 NOW = 1_800_000_000

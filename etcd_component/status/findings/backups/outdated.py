@@ -11,7 +11,7 @@ from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age, is_ahead
-from etcd_component.status.findings.services import unmanaged
+from etcd_component.status.findings.nodes.services import unmanaged
 from etcd_component.status.results import ClusterView, Finding, Row
 
 BACKUP_OLD = FindingType(

@@ -9,8 +9,8 @@ from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.members.divergence import PROBLEM
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.findings.quorum_advice import regain_quorum
-from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.members.quorum_advice import regain_quorum
+from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Finding, Row
 
 UNIT_DOWN = FindingType(

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.findings.no_answer import not_inspected
-from etcd_component.status.findings.unfinished import UNFINISHED
+from etcd_component.status.findings.members.no_answer import not_inspected
+from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding
 
 NOT_FORMED = FindingType("not-formed", Section.UPDATE, "No update has completed the bootstrap.")

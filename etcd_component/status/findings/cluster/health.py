@@ -28,7 +28,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 )
 from etcd_component.shared.space.defrag import is_safe
 from etcd_component.status.collect import access
-from etcd_component.status.findings.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import ClusterView, Finding, Observation, Row
 
 RBAC_OFF = FindingType(

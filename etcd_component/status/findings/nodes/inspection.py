@@ -8,18 +8,18 @@ from etcd_component.shared.adoption.adoption_record import FINISHED, SWITCHED
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.status.collect.desired import Files
-from etcd_component.status.findings.files import (
+from etcd_component.status.findings.members.next_start import start_findings
+from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.nodes.files import (
     SETTINGS,
     exporter_findings,
     fence_findings,
     file_findings,
     former_tool_findings,
 )
-from etcd_component.status.findings.next_start import start_findings
-from etcd_component.status.findings.python import python_findings
-from etcd_component.status.findings.rejoin_advice import rejoin_finding
-from etcd_component.status.findings.services import service_findings
-from etcd_component.status.findings.units import unit_findings
+from etcd_component.status.findings.nodes.python import python_findings
+from etcd_component.status.findings.nodes.services import service_findings
+from etcd_component.status.findings.nodes.units import unit_findings
 from etcd_component.status.results import RUN_UPDATE, Finding, Row
 
 OWNER = FindingType(

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.shared.diagnosis.causes import diagnose
-from etcd_component.status.findings import links
+from etcd_component.status.findings.machines import links
 from etcd_component.status.results import ClusterView, Finding, Row
 
 

@@ -1,0 +1,1 @@
+"""Findings on a cluster as a whole."""

@@ -1,0 +1,1 @@
+"""Findings on disks, clocks and the network."""

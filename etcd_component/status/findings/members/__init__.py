@@ -1,0 +1,1 @@
+"""Findings on single members of etcd, and on their data."""

@@ -1,0 +1,1 @@
+"""Findings on half-done operations."""
