@@ -7,7 +7,7 @@ import posix
 import sys
 
 
-def hand_over(address: str, argv: list[str]) -> None:
+def forward(address: str, argv: list[str]) -> None:
     """Have a fork run `python ARGV`; never returns."""
     _signal.signal(_signal.SIGINT, _signal.SIG_DFL)
     client = _socket.socket(_socket.AF_UNIX)
@@ -20,4 +20,4 @@ def hand_over(address: str, argv: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    hand_over(sys.argv[1], sys.argv[2:])
+    forward(sys.argv[1], sys.argv[2:])

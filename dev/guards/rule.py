@@ -19,7 +19,9 @@ KINDS = (
 )
 _LOCK = re.compile(r"locking\.hold|fcntl\.flock|.*(turn\.take|take_turn|await_turn)")
 _LOCKED_BLOCK = re.compile(r"Turn\(.*|[\w.]*(\b|_)(lock|turn)")
-_SAFETY = re.compile(r"snapshot\.save|(.*[._])?(back_up|hand_over|leave_behind|prove|try_out)")
+_SAFETY = re.compile(
+    r"snapshot\.save|(.*[._])?(back_up|transfer_leadership|leave_behind|prove|try_out)"
+)
 """Steps that make another step safe. Their shape is that of any step, so they go by name."""
 _DESTRUCTIVE = re.compile(
     r"(\b|_)(remove(?!_if_empty)|delete|discard|unlink|rmtree|uninstall|prune|userdel|aside"

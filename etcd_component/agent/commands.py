@@ -176,21 +176,22 @@ COMMANDS = {
         limit=600,
     ),
     "hold": Subcommand(
-        "lifecycle.hold:place", "keep logins and certificates (stdin) valid during a handover"
+        "lifecycle.hold:place",
+        "keep logins and certificates (stdin) valid during a credential rotation",
     ),
     "outdated-logins": Subcommand(
-        "rbac.handover:outdated",
+        "rbac.credential_rotation:outdated",
         "the users that lack their new passwords (stdin), as JSON",
         AccountOptions,
         locks=(),
     ),
     "interim-users": Subcommand(
-        "rbac.handover:admit_interim",
+        "rbac.credential_rotation:admit_interim",
         "create interim users with the new passwords (stdin); their names, as JSON",
         AccountOptions,
     ),
     "retire": Subcommand(
-        "rbac.handover:retire",
+        "rbac.credential_rotation:retire",
         "set the new passwords (stdin) of held users, and delete former users and roles",
         RetireOptions,
     ),

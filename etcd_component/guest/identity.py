@@ -44,7 +44,7 @@ def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
 
 
 def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
-    """Return why the program's DCS is not shown to be our cluster; empty if it is or has none."""
+    """Return why the program's DCS is not known to be our cluster; empty if it is or has none."""
     installation = found.installation
     is_new = not installation.process and found.former_uid is None
     if found.dcs not in {"", ETCD3}:

@@ -146,7 +146,7 @@ class Settings:
     """Whether a certificate's common name is a login. With `prepare` it is not, but a CA that is
     generated is fit for that."""
     leader_zone: str | None = None
-    """The zone whose voters get the leadership in a handover."""
+    """The zone whose voters get the leadership in a transfer."""
     proxy: str | None = None
     """URL of the HTTP proxy for the archive and for S3, without a login."""
     proxy_login: str | None = field(default=None, repr=False)

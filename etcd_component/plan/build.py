@@ -8,7 +8,7 @@ from etcd_component.plan import operations
 from etcd_component.plan.access import cert_logins, client_needs, former_files, root_password, users
 from etcd_component.plan.access.types import AccessPlan
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.delivery import handovers
+from etcd_component.plan.delivery import rotations
 from etcd_component.plan.destroy import unfinished_destroy
 from etcd_component.plan.members import bootstrap, membership
 from etcd_component.plan.patroni import departures
@@ -79,7 +79,7 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
         zones=preferred_leaders.planned(previous, cluster),
         timers=timers.planned(previous, cluster),
         backup_first=backup_first.planned(previous, cluster, founding),
-        delivery=handovers.planned(previous, cluster, pki.revocations),
+        delivery=rotations.planned(previous, cluster, pki.revocations),
     )
     return replace(
         plan,

@@ -16,7 +16,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         if names := zones.within(zone, reassigned):
             yield f"{join_words(names)} {'are' if names[1:] else 'is'} now in {_described(zone)}"
     if plan.zones.changes_leader_zone:
-        yield f"handovers of the leadership now prefer {_described(zones.leader)}"
+        yield f"leader transfers now prefer {_described(zones.leader)}"
 
 
 def _described(zone: str | None) -> str:
@@ -25,7 +25,7 @@ def _described(zone: str | None) -> str:
     return f"zone {zone}" if zone else "no zone"
 
 
-def handover(cluster: Cluster, leader: str, *, only_with_changes: bool = False) -> str:
+def leader_transfer(cluster: Cluster, leader: str, *, only_with_changes: bool = False) -> str:
     """A sentence if the update will take the leadership from today's `leader`; else empty."""
     preferred = Zones.of(cluster).preferred(each.name for each in cluster.voters)
     if not leader or not preferred or leader in preferred:

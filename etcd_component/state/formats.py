@@ -11,8 +11,8 @@ from etcd_component.state import results
 
 CURRENT: Final = "0.3"
 """The output `format` of components. It has the name of the first release that wrote it."""
-WITH_HANDOVERS: Final = "0.7"
-"""That of Pki after an update with a handover. An earlier release would ignore the hold, and end a
+WITH_CREDENTIAL_ROTATIONS: Final = "0.7"
+"""That of Pki after a credential rotation. An earlier release would ignore the hold, and end a
 login that servers still use, or never revoke a certificate."""
 WITH_OPENSSH: Final = "0.7"
 """That of the component Transport, which comes before the first step that uses OpenSSH, and is
@@ -21,7 +21,7 @@ FORMER_FILES: Final = "former_files"
 """The output of Pki that has the `FormerFiles` by client. A saved plan needs it even empty."""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
-_KNOWN: Final = tuple(dict.fromkeys((_UNMARKED, CURRENT, WITH_HANDOVERS, WITH_OPENSSH)))
+_KNOWN: Final = tuple(dict.fromkeys((_UNMARKED, CURRENT, WITH_CREDENTIAL_ROTATIONS, WITH_OPENSSH)))
 _TYPES_OF_FIRST: Final = ("etcd:index:Cluster$etcd:index:Pki", "etcd:index:Monitor$command:")
 
 

@@ -19,7 +19,7 @@ def with_clients(report: Report, seen: Observation, reading: ScopesReading, stac
             rows.append(replace(row, is_healthy=all(each.note for each in found)))
             findings += found
         findings += find(FinderStage.CLIENT, client, obstacles, view)
-    findings += find(FinderStage.HANDOVERS, view)
+    findings += find(FinderStage.CREDENTIAL_ROTATIONS, view)
     findings.sort(key=lambda each: (each.note, each.type.urgency))
     if not (findings or seen.cluster.hosted):
         return report

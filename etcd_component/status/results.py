@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Re
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
-from etcd_component.plan.delivery.shown import own_programs
+from etcd_component.plan.delivery.verification import own_programs
 from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in

@@ -5,7 +5,7 @@ import threading
 
 import pulumi
 
-from etcd_component.resources.delivery.courier import Courier
+from etcd_component.resources.delivery.deployer import Deployer
 from etcd_component.resources.steps.held_access import HeldAccess
 
 
@@ -23,6 +23,6 @@ def halt_after(kind, method, has_happened=lambda _: True):
 
 
 if (step := os.environ.get("HALT_AFTER")) in {"written", "reloaded"}:
-    halt_after(Courier, "_round", lambda courier: getattr(courier, step))
+    halt_after(Deployer, "_round", lambda deployer: getattr(deployer, step))
 elif step:
     halt_after(HeldAccess, step)

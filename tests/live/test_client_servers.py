@@ -66,7 +66,7 @@ def test_a_server_that_depends_on_its_cluster(example, nodes):
     assert advice, warned
     assert not shell(nodes, SERVER, f"ls {CERTIFICATE} 2>/dev/null || :").strip()
     example.action("relogin", *advice.groups())
-    # The machine waits for the new password, so its handover must not wait for the machine.
+    # The machine waits for the new password, so its rotation must not wait for the machine.
     main.write_text(main.read_text().replace("hosts=hosts", "hosts=hosts, password_generation=2"))
     example.up()
     assert "BEGIN CERTIFICATE" in shell(nodes, SERVER, f"cat {CERTIFICATE}")

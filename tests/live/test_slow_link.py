@@ -71,9 +71,9 @@ def test_far_member_is_reported_and_restarted_without_a_lost_write_or_an_electio
     print(f"{len(writer.acknowledged)} writes, longest gap {writer.longest_gap():.2f} s")
     assert not writer.lost()
     assert not set(processes(nodes, 3)) & set(before)
-    handovers = set(re.findall(r"(etcd-\d): restarted after etcd-\d took over", rollout.text))
-    assert "etcd-3" in handovers
-    assert term(client) == first_term + len(handovers)
+    transfers = set(re.findall(r"(etcd-\d): restarted after etcd-\d took over", rollout.text))
+    assert "etcd-3" in transfers
+    assert term(client) == first_term + len(transfers)
     client.assert_one_healthy_cluster(*NAMES)
 
 

@@ -102,7 +102,7 @@ def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, projec
     update(grown, "c")
     assert connect(stack).leader() == "etcd-3"
 
-    # A replacement leaves before the last handover, so its own choice shows.
+    # A replacement leaves before the last leader transfer, so its own choice shows.
     stack.pulumi("up", "--yes", "--skip-preview", "--replace", "**etcd-3-member")
     assert connect(stack).leader() == "etcd-4"
 

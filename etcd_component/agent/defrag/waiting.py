@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import DEFRAG, UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.etcd.leadership import hand_over
+from etcd_component.agent.etcd.leadership import transfer_leadership
 from etcd_component.agent.member.turns import gate
 from etcd_component.agent.member.turns.restart_lock import Occupied
 from etcd_component.etcd_api.errors import ApiError
@@ -166,13 +166,13 @@ class Waiting:
             raise _NotNow("no majority of the voters has confirmed its turn")
         if len(members) == 1:
             return
-        self._hand_over(seen)
+        self._transfer_leadership(seen)
         if self._heir(self._look(members)):
             raise _NotNow("it has become the leader", is_busy=True)
 
-    def _hand_over(self, seen: Sequence[ObservedMember]) -> None:
+    def _transfer_leadership(self, seen: Sequence[ObservedMember]) -> None:
         if heir := self._heir(seen):
-            hand_over(self._session, self._own.client_url, heir.id)
+            transfer_leadership(self._session, self._own.client_url, heir.id)
             say(f"{self._instance.name}: {heir.name} took over as leader")
 
     def _heir(self, seen: Sequence[ObservedMember]) -> ObservedMember | None:

@@ -22,7 +22,7 @@ _TRANSFERS = 3
 """Attempts to transfer the leadership. A successor that is briefly out of reach does not answer."""
 
 
-def hand_over_if_leader(
+def transfer_if_leader(
     session: Session, name: str, passed: Pass | None, pass_gate: Callable[[], Pass | None]
 ) -> str:
     """Transfer the leadership of a member that has passed the gate, if it leads. Raises Refusal.
@@ -34,7 +34,7 @@ def hand_over_if_leader(
         doing("transferring the leadership")
         left -= 1
         try:
-            hand_over(session, passed.own.client_url, successor.id)
+            transfer_leadership(session, passed.own.client_url, successor.id)
         except ApiError as error:
             if not left or not may_pass(error):
                 refuse(
@@ -52,7 +52,7 @@ def hand_over_if_leader(
     return ""
 
 
-def hand_over(session: Session, leader_url: str, successor: int) -> None:
+def transfer_leadership(session: Session, leader_url: str, successor: int) -> None:
     """Make the leader, at its client URL, transfer the leadership to a member. Raises ApiError.
 
     When this returns, the successor is the leader.

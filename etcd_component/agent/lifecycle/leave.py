@@ -135,7 +135,7 @@ def _remove_self(session: Session, instance: Instance) -> None:
             say(f"{instance.name}: the cluster no longer has this member")
             return
         if own.is_voter:
-            _hand_over(session, instance, own)
+            _transfer_leadership(session, instance, own)
         doing("being removed from the cluster")
         turn.confirm()
         membership.remove(session, instance, own)
@@ -172,7 +172,7 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
     return own
 
 
-def _hand_over(session: Session, instance: Instance, own: Member) -> None:
+def _transfer_leadership(session: Session, instance: Instance, own: Member) -> None:
     if not systemd.is_active(instance.paths.unit):
         return
     doing("transferring the leadership")
@@ -182,7 +182,7 @@ def _hand_over(session: Session, instance: Instance, own: Member) -> None:
         if status.leader == own.id:
             # The endpoint is another voter, which was healthy a moment ago.
             successor = _preferred(session, instance, own) or status.member_id
-            leadership.hand_over(session, own.client_url, successor)
+            leadership.transfer_leadership(session, own.client_url, successor)
             say(f"{instance.name}: handed the leadership over")
 
     problem = f"{instance.name} is the leader and could not hand over"

@@ -9,7 +9,7 @@ from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.etcd.leadership import hand_over_if_leader
+from etcd_component.agent.etcd.leadership import transfer_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
 from etcd_component.agent.member.checks import split_brain
@@ -189,7 +189,7 @@ class Rollout:
         if passed is None:
             split_brain.require_safe_start(self.instance, self.run.options.peers)
         if old_entries.must_be_left_behind(self.instance, mine, self.version):
-            self._hand_over(passed)
+            self._transfer_leadership(passed)
             self._turn.confirm()
             state = node_state.read(paths)
             old_entries.leave_behind(self.run, self.instance, state, self.client, mine)
@@ -200,7 +200,7 @@ class Rollout:
             passed = self._prepare(mine)
         if passed is not None and self._is_active():
             self._announce_peer_url()
-            self._hand_over(passed)
+            self._transfer_leadership(passed)
         self._turn.confirm()
         if mine == self.version:
             compose(paths)
@@ -252,11 +252,11 @@ class Rollout:
         # The preparation may take a while, so the gate is checked again.
         return self._pass_gate() if waited else passed
 
-    def _hand_over(self, passed: Pass | None) -> None:
+    def _transfer_leadership(self, passed: Pass | None) -> None:
         """Transfer the leadership, if this member has it. Raises Refusal."""
         if passed is not None:
             name = self.instance.name
-            successor = hand_over_if_leader(self.session(), name, passed, self._pass_gate)
+            successor = transfer_if_leader(self.session(), name, passed, self._pass_gate)
             self._handed_to = successor or self._handed_to
 
     # ---- another peer port

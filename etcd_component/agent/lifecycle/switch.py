@@ -9,7 +9,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.leadership import hand_over_if_leader
+from etcd_component.agent.etcd.leadership import transfer_if_leader
 from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member.adopted import former_files, former_unit
@@ -166,7 +166,7 @@ def _switch(
         if not session.endpoint:
             session.choose_near(instance)
         gate = partial(pass_gate, run, instance, session, turn, record.unit)
-        new_leader = hand_over_if_leader(session, instance.name, gate(), gate)
+        new_leader = transfer_if_leader(session, instance.name, gate(), gate)
     turn.confirm()
     former_unit.start_ours(instance, record)
     reason = readiness.takes_part_within(instance, client, run.waits.start)

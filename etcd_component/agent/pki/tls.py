@@ -88,7 +88,7 @@ def run(run: Run[TlsOptions]) -> None:
         readiness.takes_part_within(instance, EtcdClient(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     if revoked and hold_file.read(paths).serials:
-        revoked += ", except the certificates that a handover holds"
+        revoked += ", except the certificates that a credential rotation holds"
     say(f"certificate and key are in {paths.pki}{revoked}")
 
 

@@ -34,7 +34,7 @@ def needed(logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold)
 
 
 def former_interim_users(database: Path, hold: Hold) -> list[str]:
-    """Return the interim users of finished handovers in a backup. Raises Damaged, OSError."""
+    """Return the interim users of finished rotations in a backup. Raises Damaged, OSError."""
     return [name for name in interim_users(accounts.users(database)) if not hold.keeps_user(name)]
 
 

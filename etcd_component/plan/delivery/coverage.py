@@ -1,4 +1,4 @@
-"""Which scopes get their files from an update, and which of their logins a handover protects."""
+"""Which scopes get their files from an update, and which of their logins a rotation protects."""
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
@@ -16,8 +16,8 @@ def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
 
 def successors(plan: ClusterPlan, name: str) -> list[Client]:
     """Return the clients with `hosts` that have this name, or take its place."""
-    handover = plan.delivery.handovers.of(name)
-    names = {name, *(handover.successors if handover else ())}
+    rotation = plan.delivery.rotations.of(name)
+    names = {name, *(rotation.successors if rotation else ())}
     return [each for each in plan.delivery.clients if each.name in names]
 
 

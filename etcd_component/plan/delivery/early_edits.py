@@ -9,9 +9,9 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery import coverage, endings, lockouts, shown
+from etcd_component.plan.delivery import coverage, endings, lockouts, verification
 from etcd_component.plan.delivery.endings import Ending
-from etcd_component.plan.delivery.shown import HandoverObstacle, Reason, Reports, Successor
+from etcd_component.plan.delivery.verification import Reason, Reports, ServerObstacle, Successor
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import accepting, without_edit
 from etcd_component.plan.patroni.risk import RESUME
@@ -46,7 +46,7 @@ def needs_look(plan: ClusterPlan) -> bool:
 
 
 def refusals(stack: StackPlan) -> Iterator[Problem]:
-    """Refuse to end a CA or a certificate while a server is not shown to do without it."""
+    """Refuse to end a CA or a certificate while a server is not verified to do without it."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for ending in seen.endings:
@@ -91,13 +91,13 @@ class Evidence:
         self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
         self.endings = endings.planned(plan) if self._reports else []
 
-    def blocking(self, ending: Ending) -> list[HandoverObstacle]:
+    def blocking(self, ending: Ending) -> list[ServerObstacle]:
         """Return the obstacles for which the edit is refused."""
         found = [] if ending.has_begun else self.endangered(ending)
         accepted = self._plan.cluster.settings.accept_demotion
-        return [each for each in found if not shown.is_waived(each, accepted)]
+        return [each for each in found if not verification.is_waived(each, accepted)]
 
-    def endangered(self, ending: Ending) -> list[HandoverObstacle]:
+    def endangered(self, ending: Ending) -> list[ServerObstacle]:
         """Return the obstacles of all clients that the edit may cut off."""
         found = {
             each.text: each
@@ -108,7 +108,7 @@ class Evidence:
         return [*found.values()]
 
     def proven_scopes(self) -> frozenset[str]:
-        """Return the prefixes of the scopes that are shown to outlast the change of TLS."""
+        """Return the prefixes of the scopes that are verified to outlast the change of TLS."""
         if not self.endings or not trust_change.depends_only_on_files(self._plan):
             return frozenset()
         clients = self._plan.delivery.clients
@@ -117,11 +117,11 @@ class Evidence:
         )
 
     def with_own_login(self) -> frozenset[str]:
-        """Return the prefixes of the scopes that are shown to log in as a client with `hosts`."""
+        """Return the prefixes of the scopes verified to log in as a client with `hosts`."""
         return self._besides(self._without_own_login()) if self._reports else frozenset()
 
-    def unshown_logins(self, prefix: str) -> tuple[str, ...]:
-        """Return why servers of a scope are not shown to log in as a client with `hosts`."""
+    def unverified_logins(self, prefix: str) -> tuple[str, ...]:
+        """Return why servers of a scope are not verified to log in as a client with `hosts`."""
         found = self._without_own_login() if self._reports else ()
         return tuple(dict.fromkeys(str(each) for each in found if prefix in each.prefixes))
 
@@ -131,15 +131,17 @@ class Evidence:
             (lasting_user(program.settings.user), address)
             for reports in self._reports.values()
             for address, report in reports.items()
-            for program in shown.own_programs([report])
+            for program in verification.own_programs([report])
             if program.is_running and program.prefix == prefix
         }
 
-    def _without_own_login(self) -> list[HandoverObstacle]:
+    def _without_own_login(self) -> list[ServerObstacle]:
         clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
-        return [each for c in clients for each in self._unshown(c, self._reports, Successor.LOGIN)]
+        return [
+            each for c in clients for each in self._unverified(c, self._reports, Successor.LOGIN)
+        ]
 
-    def _besides(self, found: Sequence[HandoverObstacle]) -> frozenset[str]:
+    def _besides(self, found: Sequence[ServerObstacle]) -> frozenset[str]:
         delivered = frozenset(each.prefix for each in self._delivered().scopes)
         return delivered.difference(*(each.prefixes for each in found))
 
@@ -150,21 +152,21 @@ class Evidence:
         return replace(reading, scopes=tuple(scopes))
 
     def _is_cut_off(self, client: Client, ending: Ending) -> bool:
-        programs = shown.own_programs(self._reports[client.name].values())
+        programs = verification.own_programs(self._reports[client.name].values())
         return any(p.settings.certificate and not ending.spares(p.settings) for p in programs)
 
-    def _against(self, client: Client, ending: Ending) -> list[HandoverObstacle]:
+    def _against(self, client: Client, ending: Ending) -> list[ServerObstacle]:
         judged = {
             name: {address: _judged(each, ending) for address, each in reports.items()}
             for name, reports in self._reports.items()
         }
-        return self._unshown(client, judged, ending.successor)
+        return self._unverified(client, judged, ending.successor)
 
-    def _unshown(
+    def _unverified(
         self, client: Client, reports: Mapping[str, Reports], successor: Successor
-    ) -> list[HandoverObstacle]:
-        return shown.unshown(
-            shown.with_recorded_servers(client),
+    ) -> list[ServerObstacle]:
+        return verification.unverified(
+            verification.with_recorded_servers(client),
             reports[client.name],
             self._delivered() if client.kind == table.PATRONI else self.view.reading,
             successor,
@@ -185,7 +187,7 @@ def _judged(report: DeliveryReport, ending: Ending) -> DeliveryReport:
 
 
 def _ways(
-    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[HandoverObstacle]
+    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[ServerObstacle]
 ) -> Iterator[str]:
     """A refused update delivers nothing, so only one without the edit brings missing files."""
     if not ending.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):

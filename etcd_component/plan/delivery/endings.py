@@ -7,7 +7,7 @@ from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import coverage
-from etcd_component.plan.delivery.shown import Successor
+from etcd_component.plan.delivery.verification import Successor
 from etcd_component.plan.pki import ca_rotation, trust_change
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.pki import certificates
@@ -24,7 +24,7 @@ class Ending:
     spares: Callable[[FoundSettings], bool]
     """Whether a server's files still work afterwards. They need not be the newest for that."""
     suspects: tuple[Client, ...]
-    """The clients that must be shown. Any other counts only if it is seen to be cut off."""
+    """The clients that must be verified. Any other counts only if it is seen to be cut off."""
     has_begun: bool
     """Whether a member has the edit already, so that a refusal would leave it half done."""
     first_step: str = ""
@@ -61,9 +61,9 @@ def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
 
 def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
     """Leave out new clients, except for Patroni, whose keys may show it with other files."""
-    known, handovers = plan.previous.pki.clients, plan.delivery.handovers
+    known, rotations = plan.previous.pki.clients, plan.delivery.rotations
     clients = plan.delivery.clients
-    return tuple(c for c in clients if c.kind == PATRONI or c.name in known or handovers.to(c.name))
+    return tuple(c for c in clients if c.kind == PATRONI or c.name in known or rotations.to(c.name))
 
 
 def _of_signer(plan: ClusterPlan) -> Iterator[Ending]:

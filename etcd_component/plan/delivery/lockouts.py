@@ -1,4 +1,4 @@
-"""The servers that a handover locks out, because `etcd_accept_demotion` lets it end regardless."""
+"""The servers that a rotation locks out, because `etcd_accept_demotion` lets it end regardless."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -8,9 +8,9 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
-from etcd_component.plan.delivery import shown
-from etcd_component.plan.delivery.shown import HandoverObstacle, Reports
-from etcd_component.plan.delivery.types import Handover
+from etcd_component.plan.delivery import verification
+from etcd_component.plan.delivery.types import CredentialRotation
+from etcd_component.plan.delivery.verification import Reports, ServerObstacle
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations.operations import CURES
@@ -29,7 +29,7 @@ _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that update
 
 def are_foreseen(plan: ClusterPlan) -> bool:
     """Tell whether the review looks for such servers. No cure waits for that."""
-    kinds = {each.kind for each in plan.delivery.handovers.unfinished}
+    kinds = {each.kind for each in plan.delivery.rotations.unfinished}
     is_cure = any(each.operation in CURES for each in plan.operations)
     return (
         bool(plan.cluster.settings.accept_demotion and kinds & {PATRONI, VIP_MANAGER})
@@ -45,21 +45,23 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
         if not view or (plan.delivery.clients and not reports):
             continue
         accepted = plan.cluster.settings.accept_demotion
-        for handover in plan.delivery.handovers.unfinished:
-            found = [*_obstacles(plan, handover, reports, view.reading)]
-            if found and all(shown.is_waived(each, accepted) for each in found):
-                yield _warning(plan, handover, found)
+        for rotation in plan.delivery.rotations.unfinished:
+            found = [*_obstacles(plan, rotation, reports, view.reading)]
+            if found and all(verification.is_waived(each, accepted) for each in found):
+                yield _warning(plan, rotation, found)
 
 
-def _warning(plan: ClusterPlan, handover: Handover, found: list[HandoverObstacle]) -> Problem:
+def _warning(
+    plan: ClusterPlan, rotation: CredentialRotation, found: list[ServerObstacle]
+) -> Problem:
     text = Coded(
-        "handover-locks-out",
+        "rotation-locks-out",
         "{etcd_accept_demotion} ends the former credentials of {client}, so these are locked out"
         " if they still use them",
-        client=handover.client,
+        client=rotation.client,
     )
     harm = "vip-manager then follows no failover"
-    if handover.kind == PATRONI:
+    if rotation.kind == PATRONI:
         harm = "Patroni then demotes its primary, or risks two primaries when a pause ends"
     way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
@@ -68,20 +70,25 @@ def _warning(plan: ClusterPlan, handover: Handover, found: list[HandoverObstacle
 
 
 def _obstacles(
-    plan: ClusterPlan, handover: Handover, seen: Mapping[str, Reports], reading: ScopesReading
-) -> Iterator[HandoverObstacle]:
+    plan: ClusterPlan,
+    rotation: CredentialRotation,
+    seen: Mapping[str, Reports],
+    reading: ScopesReading,
+) -> Iterator[ServerObstacle]:
     """Yield the obstacles that the delivery is not going to remove."""
-    if not (needed := shown.needed_by(plan.delivery, handover)):
+    if not (needed := verification.needed_by(plan.delivery, rotation)):
         return
     after = {
         client.name: {at: _delivered(plan, client, each) for at, each in seen[client.name].items()}
         for client in plan.delivery.clients
     }
     others = [report for reports in after.values() for report in reports.values()]
-    successors = [each for each in plan.delivery.clients if each.name in handover.successors]
-    for client in map(shown.with_recorded_servers, successors):
-        yield from shown.unshown(client, after[client.name], reading, needed, others=others)
-    yield from shown.without_successor(handover, successors, reading, ())
+    successors = [each for each in plan.delivery.clients if each.name in rotation.successors]
+    for client in map(verification.with_recorded_servers, successors):
+        yield from verification.unverified(
+            client, after[client.name], reading, needed, others=others
+        )
+    yield from verification.without_successor(rotation, successors, reading, ())
 
 
 def _delivered(plan: ClusterPlan, client: Client, report: DeliveryReport) -> DeliveryReport:

@@ -12,7 +12,7 @@ from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery import shown, tokens
+from etcd_component.plan.delivery import tokens, verification
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import accepting
 from etcd_component.plan.problem import Problem
@@ -64,7 +64,7 @@ def renewing(client: Client, reading: ScopesReading) -> dict[str, tuple[Scope, S
     """Return the members of a client's scopes that still renew their keys, by those keys."""
     return {
         f"{scope.prefix}members/{member.name}": (scope, member)
-        for scope in shown.scopes_of(client.kind, client.permission.key, reading)
+        for scope in verification.scopes_of(client.kind, client.permission.key, reading)
         for member in scope.servers
         if not scope.is_silent(member)
     }

@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 
 from etcd_component.model import Client
 from etcd_component.shared.access.hold import Hold
-from etcd_component.state.records.handover import Handover, Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 
-__all__ = ["DeliveryPlan", "Handover", "Handovers"]
+__all__ = ["CredentialRotation", "CredentialRotations", "DeliveryPlan"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,7 +15,7 @@ class DeliveryPlan:
 
     clients: tuple[Client, ...] = ()
     """Those with `hosts`."""
-    handovers: Handovers = field(default_factory=Handovers)
+    rotations: CredentialRotations = field(default_factory=CredentialRotations)
     """Those that the update begins, and those that an earlier one has left."""
     revoked: frozenset[str] = frozenset()
     """The held serial numbers that a release revokes. The others are of a reverted edit."""
@@ -23,11 +23,11 @@ class DeliveryPlan:
     @property
     def hold(self) -> Hold:
         """What the steps must not take away."""
-        return self.handovers.hold
+        return self.rotations.hold
 
     def former_names(self, client: str) -> tuple[str, ...]:
         """Return the clients whose place this one takes."""
-        return tuple(each.client for each in self.handovers.to(client) if each.client != client)
+        return tuple(each.client for each in self.rotations.to(client) if each.client != client)
 
     def changes_password(self, client: Client) -> bool:
         """Tell whether etcd may keep another password for a client than the declared one."""

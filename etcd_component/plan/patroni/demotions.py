@@ -74,7 +74,7 @@ def certain(stack: StackPlan) -> Iterator[Problem]:
             if isinstance(risk, Certain):
                 if not risk.has_begun:
                     yield _refusal(plan, Instructions(stack, plan), risk, exposed)
-            elif risk.unshown:
+            elif risk.unverified:
                 yield _too_early(plan, risk, exposed)
 
 
@@ -191,7 +191,7 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
 
 
 def _ends_hosted_login(risk: Risk) -> bool:
-    return bool(risk.locked_out if isinstance(risk, Certain) else risk.unshown)
+    return bool(risk.locked_out if isinstance(risk, Certain) else risk.unverified)
 
 
 def _exposed(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
@@ -218,7 +218,10 @@ def _refusal(
 
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
     way = "Take back this edit, run `pulumi up` until it names no server, and repeat the edit"
-    lines = ["these are not shown to use another login:\n  " + join(_NEXT_LINE, risk.unshown), way]
+    lines = [
+        "these are not verified to use another login:\n  " + join(_NEXT_LINE, risk.unverified),
+        way,
+    ]
     text = Coded(
         "demotion-not-ruled-out",
         "{demotes} if {condition}",
@@ -248,8 +251,8 @@ def _warnings(
             demotes=_demotes(scopes),
             condition=risk.condition,
         )
-        unshown = ("This may be locked out: " + each for each in risk.unshown)
-        yield text, join(_NEXT_LINE, [*unshown, *steps.check(risk, scopes)])
+        unverified = ("This may be locked out: " + each for each in risk.unverified)
+        yield text, join(_NEXT_LINE, [*unverified, *steps.check(risk, scopes)])
         return
     who = [f"Patroni is locked out on {join_words(risk.locked_out)}"] if risk.locked_out else []
     if paused := [each for each in scopes if each.stays_paused]:

@@ -2,7 +2,7 @@
 
 The keys do not show which user Patroni is. So every user of etcd that can write a scope counts,
 declared or not. A user that the update creates does not, because Patroni cannot have it yet.
-What a handover holds is not lost, because it ends only when the servers do without it.
+What a credential rotation holds is not lost, because it ends only when the servers do without it.
 """
 
 import itertools
@@ -22,7 +22,7 @@ from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.early_edits import Evidence
-from etcd_component.plan.delivery.shown import member_title
+from etcd_component.plan.delivery.verification import member_title
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import (
     COPY_FIRST,
@@ -118,7 +118,7 @@ class Logins:
     ) -> None:
         """`seen` must have the users and roles."""
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
-        self._commands, self._servers, self._shown = commands, servers, servers.with_own_login()
+        self._commands, self._servers, self._verified = commands, servers, servers.with_own_login()
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
         self._pending, self._has_begun = _with_pending_password(plan), finishes_edit(plan)
         self._before = _rights(seen.users, seen.roles)
@@ -127,9 +127,9 @@ class Logins:
     def risks(self, scope: Scope) -> Iterator[Risk]:
         """Yield what the update does to the logins and certificates that a scope may use."""
         plan = self._plan
-        writers, is_shown = self._writers(scope), scope.prefix in self._shown
+        writers, is_verified = self._writers(scope), scope.prefix in self._verified
         delivering = [each.name for each in coverage.delivering(plan, scope.prefix)]
-        if is_shown:
+        if is_verified:
             writers = [name for name in writers if name in delivering]
         lost = {name: loss for name in writers if (loss := self._loss(name, scope))}
         staying = [name for name in writers if name not in lost]
@@ -153,7 +153,7 @@ class Logins:
                 risk = self._unless_it_uses(
                     staying, scope, condition + self._other_prefixes(scope, lost)
                 )
-                yield replace(risk, unshown=self._unshown(scope, lost))
+                yield replace(risk, unverified=self._unverified(scope, lost))
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
@@ -167,7 +167,7 @@ class Logins:
                     " $PATRONICTL_CONFIG_FILE",
                     afterwards="",
                 )
-            if plan.access.root.changes and not is_shown:
+            if plan.access.root.changes and not is_verified:
                 yield self._of_root(scope, staying)
             yield from self._of_revocations(scope, writers)
 
@@ -183,7 +183,7 @@ class Logins:
         return not given.isdisjoint(lost) and given.isdisjoint(staying)
 
     def _of_login_in_use(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain | None:
-        """Return the risk if a server in `hosts` was seen to use a login that no handover holds."""
+        """Return the risk if a server in `hosts` was seen to use a login that no rotation holds."""
         plan, in_use = self._plan, self._servers.logins_in_use(scope.prefix)
         # `early_edits` judges which certificates the servers have.
         ending = {name: loss for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
@@ -212,12 +212,12 @@ class Logins:
             locked_out=tuple(sorted({server for _, server in cut_off})),
         )
 
-    def _unshown(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
+    def _unverified(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
         """Return why the servers in `hosts` may still use a login that this update would end."""
         ending = {name for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
         if self._has_begun or ending <= self._pending:
             return ()
-        return self._servers.unshown_logins(scope.prefix)
+        return self._servers.unverified_logins(scope.prefix)
 
     def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
         if coverage.delivering(self._plan, scope.prefix):
@@ -457,7 +457,7 @@ class Logins:
         if able & self._settings.deliveries.keys():
             return _after_delivery(action)
         if clients := sorted(able & {each.name for each in self._settings.clients}):
-            return self._hand_over(clients[0], action)
+            return self._install_and_activate(clients[0], action)
         if able:
             return f"give each Patroni the login of {_any_of(sorted(able))}; {_activate(action)}"
         return self._declare(scope, "a client", action)
@@ -472,10 +472,10 @@ class Logins:
             )
         return (
             f"declare {client} {name} of kind patroni with the prefix {self._prefix(scope)}, and"
-            f" run `pulumi up`. Next, {self._hand_over(name, action)}"
+            f" run `pulumi up`. Next, {self._install_and_activate(name, action)}"
         )
 
-    def _hand_over(self, client: str, action: str) -> str:
+    def _install_and_activate(self, client: str, action: str) -> str:
         return f"{self._commands.install([client])}; {_activate(action)}"
 
     def _prefix(self, scope: Scope) -> str:

@@ -56,7 +56,7 @@ class Possible:
     afterwards: str | None = None
     """The steps that are left once the update has seen Patroni renew its key; empty if none are.
     It is None if the risk outlasts that, because it may show only at a later restart or fault."""
-    unshown: tuple[str, ...] = ()
+    unverified: tuple[str, ...] = ()
     """Why servers in `hosts` could not rule the risk out. With any, the edit is refused, also in
     a pause."""
 

@@ -1,4 +1,4 @@
-"""The voters that the nodes prefer in handovers, and the nodes that must learn that.
+"""The voters that the nodes prefer in leader transfers, and the nodes that must learn that.
 
 The leader's zone is often changed because a zone is down. An outdated preference harms no data, so
 a machine that is down keeps it until an update reaches it.

@@ -136,7 +136,7 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]
         is_watched = client.delivery and client.delivery.unit
         if client.kind == table.VIP_MANAGER:
             words += f", but {AFTER_LEADER}"
-        elif plan.delivery.handovers.to(client.name) and not is_watched:
+        elif plan.delivery.rotations.to(client.name) and not is_watched:
             words += ". Without a `unit`, its former files stop working once the new ones are there"
         yield table.ClientStep(client.kind, words)
 

@@ -7,7 +7,7 @@ from etcd_component.advice import clients as table
 from etcd_component.model import Client, Delivery
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery import coverage, stored_logins
-from etcd_component.plan.delivery.shown import Reports, own_programs
+from etcd_component.plan.delivery.verification import Reports, own_programs
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -23,9 +23,9 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         if servers := _receiving(plan, client):
             yield sentence(servers, f"get<s|> the files of {client.name}")
             yield from _activation(plan, client, servers)
-        if plan.delivery.handovers.to(client.name):
+        if plan.delivery.rotations.to(client.name):
             yield f"their former credentials {_lifetime(plan, client)}"
-    for each in plan.delivery.handovers.unfinished:
+    for each in plan.delivery.rotations.unfinished:
         if not each.successors:
             when = " once its scopes are stopped or their demotion is accepted"
             when *= each.kind == table.PATRONI
@@ -33,7 +33,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
             yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")
-            if name in plan.pki.revocations.ending and not plan.delivery.handovers.of(name):
+            if name in plan.pki.revocations.ending and not plan.delivery.rotations.of(name):
                 yield "a program that still uses them there is locked out"
 
 
@@ -58,7 +58,7 @@ def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
 
 
 def _lifetime(plan: ClusterPlan, client: Client) -> str:
-    """Say how long a handover waits for the servers of a client."""
+    """Say how long a credential rotation waits for the servers of a client."""
     accepted = plan.cluster.settings.accept_demotion
     if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
         verb = "use" if client.delivery and client.delivery.unit else "have"
@@ -79,7 +79,7 @@ def _receiving(plan: ClusterPlan, client: Client) -> list[str]:
     assert client.delivery
     has_new_files = (
         plan.pki.trust.changes_bundle
-        or plan.delivery.handovers.to(client.name)
+        or plan.delivery.rotations.to(client.name)
         or any(each.need.changes_files and client in each.delivered for each in plan.client_needs)
     )
     if not has_new_files and _keeps_place(plan, client):
@@ -108,7 +108,7 @@ def _left(plan: ClusterPlan, name: str, former: Delivery) -> list[str]:
 
 
 def _changes_login(plan: ClusterPlan, client: Client) -> bool:
-    return any(each.hold.users for each in plan.delivery.handovers.to(client.name))
+    return any(each.hold.users for each in plan.delivery.rotations.to(client.name))
 
 
 def _activation(plan: ClusterPlan, client: Client, servers: Sequence[str]) -> Iterator[str]:

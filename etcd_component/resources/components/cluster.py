@@ -64,7 +64,7 @@ from etcd_component.resources.guards import deletion_barrier, transport_guard, u
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import machines
 from etcd_component.resources.review.phases import UpdateReview
-from etcd_component.resources.steps import handover_record
+from etcd_component.resources.steps import rotation_record
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.resources.steps.instance import Sources
 from etcd_component.resources.steps.pki import Identity
@@ -318,7 +318,7 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
                 **({"terms": model.terms.value} if model.terms is Terms.ARGUMENTS else {}),
                 "endpoints": masked(resources.endpoints),
                 "desired": resources.desired.apply(lambda known: derived(str(known), known)),
-                **handover_record.outputs(resources.plan.delivery, resources.deliveries.left),
+                **rotation_record.outputs(resources.plan.delivery, resources.deliveries.left),
                 "backup_key": key and pulumi.Output.secret(masked([key.recipient, key.identity])),
                 "options": _options(model, protect=bool(self._protect), retain=self._is_retained),
             }

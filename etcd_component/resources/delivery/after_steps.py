@@ -19,11 +19,11 @@ import pulumi
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Delivery, summary_mark
-from etcd_component.plan.delivery.types import Handovers
+from etcd_component.plan.delivery.types import CredentialRotations
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
-from etcd_component.resources.delivery.courier import ClientOnServer
+from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, primaries
@@ -42,8 +42,8 @@ _Servers = Mapping[str, Delivery]
 class Deliveries:
     """The delivery to the clients of one cluster, which starts by itself."""
 
-    left: pulumi.Output[Handovers]
-    """The handovers that stay open. It waits for the delivery only if the plan has any."""
+    left: pulumi.Output[CredentialRotations]
+    """The rotations that stay open. It waits for the delivery only if the plan has any."""
     done: pulumi.Output[Any]
     """Resolves after the delivery, or once that runs beside the deletions."""
 
@@ -62,13 +62,13 @@ class Deliveries:
         self._bundles, self._credentials = bundles, credentials
         self._passwords = {name: passwords[name] for name in plan.hold.users if name in passwords}
         self._later: list[asyncio.Future[None]] = []
-        self.left = self.done = pulumi.Output.from_input(plan.handovers)
+        self.left = self.done = pulumi.Output.from_input(plan.rotations)
         if pulumi.runtime.is_dry_run():
             # A saved plan must hold whether or not the servers answer.
             if plan.hold:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
-            left: pulumi.Output[Handovers] = pulumi.Output.from_input(self._deliver())
+            left: pulumi.Output[CredentialRotations] = pulumi.Output.from_input(self._deliver())
             self.done = left.apply(lambda _: asyncio.gather(*self._later))
             if plan.hold:
                 self.left = left
@@ -79,15 +79,15 @@ class Deliveries:
             return declared
 
         def choose(known: Sequence[Any]) -> str:
-            handover = known[1].of(user)
-            return str(handover.passwords[0] if handover and handover.passwords else known[0])
+            rotation = known[1].of(user)
+            return str(rotation.passwords[0] if rotation and rotation.passwords else known[0])
 
         return pulumi.Output.all(declared, self.left).apply(choose)
 
-    async def _deliver(self) -> Handovers:
+    async def _deliver(self) -> CredentialRotations:
         line = run.current().invoked.line
         if not line.is_update:
-            return self._plan.handovers
+            return self._plan.rotations
         has_failed = await ordering.unfinished(self._steps).future() or self._has_failed_step()
         ran = [await rerun_triggers.has_run(step) for step in self._steps]
         # Pulumi does not see a delivery, and would certify that nothing has changed.
@@ -98,7 +98,7 @@ class Deliveries:
         if any(ran) or self._plan.hold:
             self._warn_undelivered("this update is limited or incomplete")
         if not prepared:
-            return self._plan.handovers
+            return self._plan.rotations
         procedure = Procedure(*prepared)
         await asyncio.to_thread(procedure.find_passwords)
         return procedure.left
@@ -119,7 +119,7 @@ class Deliveries:
         bundles, passwords, owner, logins, *credentials = known
         updated = primaries.as_updated(context.cluster, *credentials)
         hints = {each.permission.key for each in plan.clients}
-        hints |= {each.keys for each in plan.handovers.unfinished}
+        hints |= {each.keys for each in plan.rotations.unfinished}
 
         def read_scopes() -> ScopesReading:
             with scopes.ScopeReader(updated, {}) as reader:
@@ -129,7 +129,7 @@ class Deliveries:
         goal = Goal(plan, bundles, passwords, context.cluster.settings.accept_demotion)
         return goal, Site(access, visit.visit, read_scopes, display.progress)
 
-    async def _carry_out(self, goal: Goal, site: Site) -> Handovers:
+    async def _carry_out(self, goal: Goal, site: Site) -> CredentialRotations:
         servers = asyncio.ensure_future(self._servers())
         declared = self._context.cluster.settings.deliveries
         may_be_circular = goal.passwords and not all(d.is_complete for d in declared.values())
@@ -158,7 +158,7 @@ class Deliveries:
     async def _catch_up(self, first: Procedure, servers: Awaitable[_Servers]) -> None:
         """Give the servers that were not known in time the login that the outputs have."""
         deliveries = await servers
-        served = {place for place, each in first.courier.reports.items() if each.has_answered}
+        served = {place for place, each in first.deployer.reports.items() if each.has_answered}
         places = {
             ClientOnServer(name, e.address) for name, d in deliveries.items() for e in d.servers
         }
@@ -173,10 +173,10 @@ class Deliveries:
             for name, each in first.goal.bundles.items()
             if name in first.goal.passwords and (held := first.left.of(name)) and held.passwords
         }
-        plan = replace(first.goal.plan, handovers=Handovers())
+        plan = replace(first.goal.plan, rotations=CredentialRotations())
         goal = Goal(plan, {**first.goal.bundles, **bundles}, {})
         second = Procedure(_with_servers(goal, late), first.site)
-        second.courier.reports |= first.courier.reports
+        second.deployer.reports |= first.deployer.reports
         await asyncio.wrap_future(self._start(second))
 
     def _start(self, procedure: Procedure) -> Future[None]:

@@ -1,17 +1,17 @@
 """The delivery before the steps, to each Patroni that could not log in after a restart.
 
-It brings only what the state has recorded, so it waits for no Output and advances no handover.
+It brings only what the state has recorded, so it waits for no Output and advances no rotation.
 """
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from etcd_component.model.words import some_of
-from etcd_component.plan.delivery.shown import Successor
 from etcd_component.plan.delivery.stored_logins import LivePatroni
+from etcd_component.plan.delivery.verification import Successor
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.resources.delivery.courier import ClientOnServer, Courier, Parcel
+from etcd_component.resources.delivery.deployer import ClientOnServer, Deployer, Payload
 from etcd_component.resources.messages import display
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.status.collect import visit
@@ -25,25 +25,25 @@ def mend(
 ) -> LoginsView:
     """Deliver and reload. Return what `look` finds afterwards, with the errors of the delivery."""
     places = {ClientOnServer(each.client, each.address) for each in patronis}
-    parcels = [
-        Parcel(e, seen.bundles[e.name], plan.delivery.former_names(e.name), Successor.LOGIN)
+    payloads = [
+        Payload(e, seen.bundles[e.name], plan.delivery.former_names(e.name), Successor.LOGIN)
         for e in plan.delivery.clients
     ]
     accepted = plan.cluster.settings.accept_demotion
     if seen.is_cure:
         # The tokens end anyway, so a primary needs its reload even if that of a replica fails.
         accepted = tuple(each.scope.prefix for each in patronis)
-    courier = Courier(visit.visit, lambda: seen.reading, accepted, parcels)
+    deployer = Deployer(visit.visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Mending the login of Patroni on {_addresses(places)}")
-    courier.deliver(_only_to(places, each) for each in parcels)
-    done = {"delivered the recorded files to": courier.written}
-    done["reloaded Patroni on"] = courier.reloaded
+    deployer.deliver(_only_to(places, each) for each in payloads)
+    done = {"delivered the recorded files to": deployer.written}
+    done["reloaded Patroni on"] = deployer.reloaded
     if parts := [f"{action} {_addresses(at)}" for action, at in done.items() if at]:
         display.summary(f"Cluster {plan.cluster.name}: first {' and '.join(parts)}.")
     reports = look(plan, seen)
     for place in places:
         before, now = (each[place.client][place.address] for each in (seen.reports, reports))
-        error = courier.reports[place].error or now.error or _SPARED * (place in courier.spared)
+        error = deployer.reports[place].error or now.error or _SPARED * (place in deployer.spared)
         reports[place.client][place.address] = replace(
             now if _is_conclusive(now) else before, error=error
         )
@@ -56,11 +56,11 @@ def _is_conclusive(report: DeliveryReport) -> bool:
     return bool(logins) and all(each.is_rejected or not each.error for each in logins)
 
 
-def _only_to(places: set[ClientOnServer], parcel: Parcel) -> Parcel:
-    client, delivery = parcel.client, parcel.client.delivery
+def _only_to(places: set[ClientOnServer], payload: Payload) -> Payload:
+    client, delivery = payload.client, payload.client.delivery
     assert delivery
     servers = tuple(each for each in delivery.servers if (client.name, each.address) in places)
-    return replace(parcel, client=replace(client, delivery=replace(delivery, servers=servers)))
+    return replace(payload, client=replace(client, delivery=replace(delivery, servers=servers)))
 
 
 def _addresses(places: set[ClientOnServer]) -> str:

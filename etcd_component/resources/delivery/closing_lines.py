@@ -9,9 +9,9 @@ from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words, some_of
-from etcd_component.plan.delivery import shown
-from etcd_component.plan.delivery.types import Handover
-from etcd_component.resources.delivery.courier import ClientOnServer
+from etcd_component.plan.delivery import verification
+from etcd_component.plan.delivery.types import CredentialRotation
+from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
@@ -22,8 +22,8 @@ _AGAIN = Remedy("Then run {up} again", up=UP)
 def achievements(done: Procedure) -> Iterator[str]:
     """Yield a sentence for each client for which something has changed."""
     for client in done.goal.plan.clients:
-        written = _addresses(client, done.courier.written)
-        reloaded = _addresses(client, done.courier.reloaded)
+        written = _addresses(client, done.deployer.written)
+        reloaded = _addresses(client, done.deployer.reloaded)
         parts = [f"delivered its files to {some_of(written)}"] if written else []
         if reloaded:
             action = "reloaded Patroni" if client.kind == PATRONI else "restarted its program"
@@ -36,13 +36,13 @@ def achievements(done: Procedure) -> Iterator[str]:
 
 
 def warnings(done: Procedure) -> Iterator[str]:
-    """Yield a paragraph for each open handover, and for each client with a server behind."""
+    """Yield a paragraph for each open rotation, and for each client with a server behind."""
     said: list[str] = []
-    for handover in done.left.unfinished:
-        causes = [str(each) for each in done.obstacles.get(handover.client, ())]
+    for rotation in done.left.unfinished:
+        causes = [str(each) for each in done.obstacles.get(rotation.client, ())]
         said += causes
-        yield _open_handover(done, handover, causes)
-    reading = done.site.read_scopes() if done.courier.written or done.finished else ScopesReading()
+        yield _open_rotation(done, rotation, causes)
+    reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
     for client in done.goal.plan.clients:
         lines: list[str] = []
         for line, gist in _faults(done, client, reading):
@@ -50,10 +50,10 @@ def warnings(done: Procedure) -> Iterator[str]:
                 lines.append(line)
         if lines:
             yield _paragraph(_behind(done, client), [*lines, _AGAIN])
-    for handover in done.finished:
-        if not handover.successors and (what := _retired(done, handover)):
+    for rotation in done.finished:
+        if not rotation.successors and (what := _retired(done, rotation)):
             yield (
-                f"client {handover.client}: retired {what}, and delivered nothing, because no"
+                f"client {rotation.client}: retired {what}, and delivered nothing, because no"
                 " client with `hosts` succeeds it. A program that has used it needs new files"
                 " and a reload now, and a paused Patroni before its resume."
             )
@@ -61,7 +61,7 @@ def warnings(done: Procedure) -> Iterator[str]:
 
 def notes(done: Procedure) -> Iterator[str]:
     """Yield what else the servers have remarked."""
-    for place, report in done.courier.reports.items():
+    for place, report in done.deployer.reports.items():
         yield from (f"client {place.client} on {place.address}: {note}" for note in report.notes)
 
 
@@ -70,28 +70,28 @@ def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:
     return [each.address for each in servers if ClientOnServer(client.name, each.address) in places]
 
 
-def _retired(done: Procedure, handover: Handover) -> str:
-    """Name what the end of a handover takes away; empty after a reverted revocation."""
+def _retired(done: Procedure, rotation: CredentialRotation) -> str:
+    """Name what the end of a rotation takes away; empty after a reverted revocation."""
     declared = {each.user for each in done.goal.bundles.values()} | done.goal.passwords.keys()
-    parts = [f"user {user}" for user in handover.hold.users if user not in declared]
-    if handover.client in done.goal.passwords:
-        is_replaced = {*handover.passwords[:1]} != {done.goal.passwords[handover.client]}
-        has_old = is_replaced if handover in done.finished else done.lacks_password(handover.client)
+    parts = [f"user {user}" for user in rotation.hold.users if user not in declared]
+    if rotation.client in done.goal.passwords:
+        is_replaced = {*rotation.passwords[:1]} != {done.goal.passwords[rotation.client]}
+        has_old = is_replaced if rotation in done.finished else done.lacks_password(rotation.client)
         parts.append("the old password" if has_old else "any interim user")
-    if count := len(done.goal.plan.revoked.intersection(handover.hold.serials)):
+    if count := len(done.goal.plan.revoked.intersection(rotation.hold.serials)):
         parts.append("the old certificate" + "s" * (count > 1))
     return join_words(parts)
 
 
-def _open_handover(done: Procedure, handover: Handover, causes: list[str]) -> str:
-    name = join_words(handover.successors or [handover.client])
-    what = _retired(done, handover) or "what it holds"
+def _open_rotation(done: Procedure, rotation: CredentialRotation, causes: list[str]) -> str:
+    name = join_words(rotation.successors or [rotation.client])
+    what = _retired(done, rotation) or "what it holds"
     if not causes:
         head = f"client {name}: the members have not all retired {what}"
         fix = Remedy("Run {up} again when all members answer", up=UP)
         return _paragraph(head, [*dict.fromkeys(done.errors), fix])
     fix = _AGAIN
-    if handover.kind == PATRONI:
+    if rotation.kind == PATRONI:
         fix += Text(". To lock those servers out instead, list the scope in {etcd_accept_demotion}")
     verb = "stay" if " and " in what or what.endswith("certificates") else "stays"
     return _paragraph(f"client {name}: {what} {verb} valid for now", [*causes, fix])
@@ -107,23 +107,25 @@ def _behind(done: Procedure, client: Client) -> str:
 
 def _faults(done: Procedure, client: Client, reading: ScopesReading) -> Iterator[tuple[str, str]]:
     """Yield a line for each fault, with the pattern of another line that has said the same."""
-    reports = done.courier.reports_of(client.name)
+    reports = done.deployer.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
         return  # No server was asked, because etcd has not said which password it has.
     lenient = {address: _without_proofs(each) for address, each in reports.items()}
-    others = done.courier.reports.values()
-    for each in shown.unshown(client, lenient, reading, ~shown.Successor(0), others=others):
+    others = done.deployer.reports.values()
+    for each in verification.unverified(
+        client, lenient, reading, ~verification.Successor(0), others=others
+    ):
         yield str(each), re.escape(each.text)
     for address, report in reports.items():
         for fault in filter(None, (report.error, *(each.problem for each in report.programs))):
             yield f"{address}: " + fault, rf"\b{re.escape(address)}[:), ].*{re.escape(fault)}"
-    for address in _addresses(client, done.courier.spared):
+    for address in _addresses(client, done.deployer.spared):
         line = f"the primary on {address} was not reloaded, because that failed on a replica"
         yield line, re.escape(line)
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
-    """Count as done what only a handover has to prove: a login, and a reload that is not due."""
+    """Count as done what only a rotation has to prove: a login, and a reload that is not due."""
     programs = (
         replace(
             each,

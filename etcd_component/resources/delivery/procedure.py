@@ -10,11 +10,11 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from etcd_component.model import Client
-from etcd_component.plan.delivery import shown
-from etcd_component.plan.delivery.shown import HandoverObstacle, Reason, Successor
-from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.plan.delivery import verification
+from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
+from etcd_component.plan.delivery.verification import Reason, ServerObstacle, Successor
 from etcd_component.render.client_files import ClientBundle
-from etcd_component.resources.delivery.courier import Courier, Parcel, Visit
+from etcd_component.resources.delivery.deployer import Deployer, Payload, Visit
 from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
@@ -67,33 +67,33 @@ class Procedure:
     def __init__(self, goal: Goal, site: Site) -> None:
         """Prepare it, without a connection."""
         self.goal, self.site = goal, site
-        self.finished: list[Handover] = []
-        self.obstacles: dict[str, list[HandoverObstacle]] = {}
-        """Why a handover stays open, by its client."""
+        self.finished: list[CredentialRotation] = []
+        self.obstacles: dict[str, list[ServerObstacle]] = {}
+        """Why a rotation stays open, by its client."""
         self.errors: list[str] = []
         """What the members have failed to do."""
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
         """The password that each held user is known to have; empty if it is none of ours."""
-        everybody = map(self._parcel, goal.plan.clients)
-        self.courier = Courier(site.visit, site.read_scopes, goal.accept_demotion, everybody)
+        payloads = map(self._payload, goal.plan.clients)
+        self.deployer = Deployer(site.visit, site.read_scopes, goal.accept_demotion, payloads)
 
     def run(self) -> None:
-        """Deliver, and finish each handover whose successor is shown."""
+        """Deliver, and finish each rotation whose successor is verified."""
         self.find_passwords()
         changing = [each for each in self._clients.values() if self._is_changing(each)]
         interim = self._admit_interim(self._able_to_change(changing))
         self.deliver(interim)
         if moved := self._set_passwords(interim):
             self.site.announce(f"Delivering the new password of {', '.join(moved)}")
-            self.courier.deliver(self._parcel(self._clients[name]) for name in moved)
+            self.deployer.deliver(self._payload(self._clients[name]) for name in moved)
         self._release()
 
     def find_passwords(self) -> None:
         """Ask etcd which password each held user has, which an interruption leaves open."""
         for user, declared in self.goal.passwords.items():
-            handover = self.goal.plan.handovers.of(user)
-            candidates = dict.fromkeys([*(handover.passwords if handover else ()), declared])
+            rotation = self.goal.plan.rotations.of(user)
+            candidates = dict.fromkeys([*(rotation.passwords if rotation else ()), declared])
             working = (each for each in candidates if not self.site.access.outdated({user: each}))
             try:
                 self._in_etcd[user] = next(working, "")
@@ -103,19 +103,19 @@ class Procedure:
 
     def deliver(self, interim: Mapping[str, str]) -> None:
         """Give each client its interim user, or its own with the password that etcd has now."""
-        parcels = [
-            self._parcel(client, interim.get(name, ""))
+        payloads = [
+            self._payload(client, interim.get(name, ""))
             for name, client in self._clients.items()
             if name in interim or name not in self.goal.passwords or self._in_etcd.get(name)
         ]
-        if names := [each.client.name for each in parcels if each.proves]:
+        if names := [each.client.name for each in payloads if each.proves]:
             self.site.announce(f"Delivering the files of {', '.join(names)}")
-        self.courier.deliver(parcels)
+        self.deployer.deliver(payloads)
 
     @property
-    def left(self) -> Handovers:
-        """The handovers that stay open, each with the password that etcd has, if that is known."""
-        planned = self.goal.plan.handovers
+    def left(self) -> CredentialRotations:
+        """The rotations that stay open, each with the password that etcd has, if that is known."""
+        planned = self.goal.plan.rotations
         unfinished = (
             replace(each, passwords=(known,)) if (known := self._in_etcd.get(each.client)) else each
             for each in planned.unfinished
@@ -134,11 +134,11 @@ class Procedure:
         """Return the clients that move to an interim user, or have begun to."""
         if not clients:
             return []
-        self.courier.look(map(self._parcel, clients))
+        self.deployer.look(map(self._payload, clients))
         reading, able = self.site.read_scopes(), []
         for client in clients:
             found = self._obstacles(client, reading, Successor.LOGIN)
-            reports = self.courier.reports_of(client.name).values()
+            reports = self.deployer.reports_of(client.name).values()
             has_begun = interim_users(each.settings.user for each in reports)
             lasting = [each for each in found if any(each.reason is r for r in _OUT_OF_REACH)]
             if lasting and self._in_etcd[client.name] and not has_begun:
@@ -173,10 +173,10 @@ class Procedure:
         return [name for name in passwords if not self.lacks_password(name)]
 
     def _release(self) -> None:
-        handovers = self.goal.plan.handovers.unfinished
+        rotations = self.goal.plan.rotations.unfinished
         ready = [
             each
-            for each in handovers
+            for each in rotations
             if not (each.client in self._clients and self.lacks_password(each.client))
         ]
         if not ready:
@@ -186,8 +186,8 @@ class Procedure:
         ending = tuple(each for each in ready if not self.obstacles[each.client])
         if not ending:
             return
-        staying = tuple(each for each in handovers if each not in ending)
-        hold = Handovers(ending).hold - Handovers(staying).hold
+        staying = tuple(each for each in rotations if each not in ending)
+        hold = CredentialRotations(ending).hold - CredentialRotations(staying).hold
         passwords = self._declared(self.goal.passwords.keys() & {*hold.users})
         try:
             self.site.access.release(hold, passwords)
@@ -206,31 +206,35 @@ class Procedure:
                 is_outdated = self.site.access.outdated(self._declared([user]))
                 self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
 
-    def _obstacles_to(self, handover: Handover, reading: ScopesReading) -> list[HandoverObstacle]:
-        if not (needed := shown.needed_by(self.goal.plan, handover)):
+    def _obstacles_to(
+        self, rotation: CredentialRotation, reading: ScopesReading
+    ) -> list[ServerObstacle]:
+        if not (needed := verification.needed_by(self.goal.plan, rotation)):
             return []
-        clients = [self._clients[name] for name in handover.successors]
+        clients = [self._clients[name] for name in rotation.successors]
         return [
             *(each for client in clients for each in self._obstacles(client, reading, needed)),
-            *shown.without_successor(handover, clients, reading, self.goal.accept_demotion),
+            *verification.without_successor(rotation, clients, reading, self.goal.accept_demotion),
         ]
 
     def _obstacles(
         self, client: Client, reading: ScopesReading, needed: Successor
-    ) -> list[HandoverObstacle]:
-        reports, others = self.courier.reports_of(client.name), self.courier.reports.values()
+    ) -> list[ServerObstacle]:
+        reports, others = self.deployer.reports_of(client.name), self.deployer.reports.values()
         accepted = self.goal.accept_demotion
-        return shown.obstacles(client, reports, reading, accepted, needed, others=others)
+        return verification.obstacles(client, reports, reading, accepted, needed, others=others)
 
-    def _parcel(self, client: Client, interim: str = "") -> Parcel:
+    def _payload(self, client: Client, interim: str = "") -> Payload:
         bundle = self.goal.bundles[client.name]
         if interim:
             bundle = replace(bundle, user=interim)
         elif password := self._in_etcd.get(client.name):
             bundle = replace(bundle, password=password)
-        awaiting = self.goal.plan.handovers.to(client.name)
+        awaiting = self.goal.plan.rotations.to(client.name)
         former_names = tuple(each.client for each in awaiting if each.client != client.name)
-        return Parcel(client, bundle, former_names, shown.needed_by(self.goal.plan, *awaiting))
+        return Payload(
+            client, bundle, former_names, verification.needed_by(self.goal.plan, *awaiting)
+        )
 
     def _declared(self, users: Iterable[str]) -> dict[str, str]:
         return {user: self.goal.passwords[user] for user in users}

@@ -52,7 +52,7 @@ def before(
     async def placed() -> Sequence[pulumi.Resource]:
         if failed := await ordering.unfinished([after]).future():
             return failed
-        # The state records the handovers together with the bundle.
+        # The state records the credential rotations together with the bundle.
         await steps.context.pki.bundle.future()
         line = await steps.command("hold").future()
         if line and (even_if_idle or await will_run.future()):
@@ -86,7 +86,7 @@ def _error(steps: Steps, fault: str) -> Exception:
         "{name}: the update stops here, because this member could not be told to keep the former"
         " login and certificates of {clients} valid ({fault}). Fix: {fix}",
         name=steps.model.name,
-        clients=", ".join(each.client for each in steps.plan.delivery.handovers.unfinished),
+        clients=", ".join(each.client for each in steps.plan.delivery.rotations.unfinished),
         fault=fault,
         fix=Remedy("correct that, and run {up} for the whole stack", up=UP),
     )

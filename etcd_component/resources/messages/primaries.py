@@ -35,7 +35,7 @@ def report(
     """Compare the scopes with those that the review has read, if any of them had a member.
 
     `credentials` are the CAs, a client's certificate and key, and root's password after `steps`.
-    The comparison waits for `delivered`, because a handover ends logins.
+    The comparison waits for `delivered`, because a credential rotation ends logins.
     """
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return

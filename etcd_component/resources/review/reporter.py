@@ -183,7 +183,9 @@ class Reporter:
         self.info(already_done.remark(plan, report))
         if (line := self.run.invoked.line).is_whole_update:
             self.info(
-                zones.handover(plan.cluster, report.leader, only_with_changes=line.limits_changes)
+                zones.leader_transfer(
+                    plan.cluster, report.leader, only_with_changes=line.limits_changes
+                )
             )
 
 

@@ -1,4 +1,4 @@
-"""What the program asks of the members during a handover, once the steps of its update are done.
+"""What the program asks of the members during a credential rotation, after the update's steps.
 
 Each method blocks, may be repeated, and raises InspectionError.
 """

@@ -1,6 +1,6 @@
 """Each node learns the voters of the leader's zone, and an update ends with the leader there.
 
-That last handover is no Command. A Command would not run again after an election, which changes
+That last transfer is no Command. A Command would not run again after an election, which changes
 none of its inputs, and it would fail the update if its machine were down.
 """
 
@@ -31,7 +31,7 @@ _SECONDS = 90
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
-    """Tell each node which voters its handovers prefer; nothing without a leader's zone."""
+    """Tell each node which voters its leader transfers prefer; nothing without a leader's zone."""
     zones = Zones.of(plan.cluster)
     voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []
@@ -52,7 +52,7 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
 def with_leader_placed(
     context: ClusterContext, steps: Sequence[pulumi.Resource]
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
-    """Return `steps` as an output that resolves after them and the handover to the leader's zone.
+    """Return `steps` as an output that resolves after them and the transfer to the leader's zone.
 
     Pulumi deletes later, so a member that leaves is no longer the leader by then.
     """
@@ -70,7 +70,7 @@ def with_leader_placed(
         if failed or not (owner and logins):
             return steps
         ran = [await rerun_triggers.has_run(step) for step in steps]
-        # Pulumi does not see the handover, and would certify that the cluster is unchanged.
+        # Pulumi does not see the leader transfer, and would certify that the cluster is unchanged.
         if any(ran) or not line.limits_changes:
             await _place_and_report(cluster, voters, owner, logins)
         return steps

@@ -31,7 +31,7 @@ from etcd_component.render import crl, csr
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.placeholders import derived, masked
 from etcd_component.resources.messages import certificate_expiry, display
-from etcd_component.resources.steps import handover_record
+from etcd_component.resources.steps import rotation_record
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state import formats
 
@@ -126,10 +126,10 @@ class Pki(pulumi.ComponentResource):
         }
         self.register_outputs(
             {
-                "format": formats.WITH_HANDOVERS if delivery.hold else formats.CURRENT,
+                "format": formats.WITH_CREDENTIAL_ROTATIONS if delivery.hold else formats.CURRENT,
                 "bundle": self.bundle,
                 "revocations": record,
-                **handover_record.outputs(delivery, delivery.handovers),
+                **rotation_record.outputs(delivery, delivery.rotations),
                 formats.FORMER_FILES: _former_files(plan.former_files),
             }
         )

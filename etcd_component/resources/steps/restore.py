@@ -134,22 +134,22 @@ def _prepare(
 
 
 def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[EtcdLogin]:
-    """Return the declared logins, and those that servers may still use during a handover.
+    """Return the declared logins, and those that servers may still use during their rotation.
 
     The switch corrects the held ones by the members' current data, if any is left.
     """
     cluster = plan.cluster
     declared = access.logins(cluster.all_roles, cluster.all_users, passwords)
     logins = {each.name: each for each in declared}
-    for handover in plan.delivery.handovers.unfinished:
-        if not handover.passwords:
+    for rotation in plan.delivery.rotations.unfinished:
+        if not rotation.passwords:
             continue
-        user = handover.client
+        user = rotation.client
         if user in logins:
             logins[interim_user(user)] = replace(logins[user], name=interim_user(user))
-        heirs = [each for each in declared if each.name in {user, *handover.successors}]
+        heirs = [each for each in declared if each.name in {user, *rotation.successors}]
         roles = {role: granted for each in heirs for role, granted in each.roles.items()}
-        logins[user] = EtcdLogin(user, {"password": handover.passwords[0]}, roles)
+        logins[user] = EtcdLogin(user, {"password": rotation.passwords[0]}, roles)
     return [*logins.values()]
 
 

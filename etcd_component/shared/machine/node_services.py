@@ -133,13 +133,13 @@ EXPORTER = NodeService(
 LEADER_ZONE = NodeService(
     name="leader-zone",
     command="leader-zone",
-    help="prefer these voters in every handover from now on",
+    help="prefer these voters in every leader transfer from now on",
     module="member.turns.leader_zone",
     moment=None,
     needs_data_disk=False,
     words=Text("the preference of {etcd_leader_zone}"),
     announcement=None,
-    removed="{name}: handovers prefer no member",
+    removed="{name}: leader transfers prefer no member",
     kept="",
     options="LeaderZoneOptions",
 )

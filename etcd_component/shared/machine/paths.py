@@ -147,7 +147,7 @@ class Paths:
     desired_access = _OfMember("declared")
     """Users and roles that the last update declared."""
     hold = _OfMember("hold.json")
-    """The logins and certificates that stay valid until a client's handover is finished."""
+    """The logins and certificates that stay valid until a client's credential rotation ends."""
     preferred_leaders = _OfMember("preferred-leaders")
     """The ID of the stack, then the names of the voters in the leader's zone; one a line."""
     settings = _OfMember("settings.yaml")

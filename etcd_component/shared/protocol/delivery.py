@@ -74,7 +74,7 @@ class StoredLogin:
     is_renamed: bool = False
     """Whether its files have got another namespace, scope or name since its start."""
     may_lead_elsewhere: bool = False
-    """Whether its files have changed, and none of their endpoints is shown to be ours."""
+    """Whether its files have changed, and none of their endpoints is verified to be ours."""
 
 
 @dataclass(frozen=True)

@@ -178,7 +178,7 @@ class Facts:
     ssh_limit: str = ""
     """The warning of a firewall that limits the rate of SSH connections; empty without one."""
     hold: Hold = Hold()  # noqa: RUF009 - it is frozen
-    """What it keeps valid for the handovers of clients."""
+    """What it keeps valid for the credential rotations of clients."""
 
     @property
     def missing_disk(self) -> "Missing | None":

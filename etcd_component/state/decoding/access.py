@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from etcd_component.model import ROOT, resource_names, resource_types
-from etcd_component.state.decoding import handovers
+from etcd_component.state.decoding import credential_rotations
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.access import AccessRecord
 
@@ -40,7 +40,7 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
-        handovers=handovers.read(state, cluster),
+        rotations=credential_rotations.read(state, cluster),
     )
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from etcd_component.state.records.handover import Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotations
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,16 +30,16 @@ class AccessRecord:
     """By user, those that the last update was given."""
     applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
     """By user, those that an update has set in etcd, without root's. A hold defers that."""
-    handovers: Handovers = field(default_factory=Handovers)
+    rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property
     def working_passwords(self) -> dict[str, str]:
         """`applied_passwords`, with the last that was seen to work for each held user."""
-        held = {h.client: h.passwords[0] for h in self.handovers.unfinished if h.passwords}
+        held = {h.client: h.passwords[0] for h in self.rotations.unfinished if h.passwords}
         return {user: held.get(user, each) for user, each in self.applied_passwords.items()}
 
     def possible_passwords(self, user: str) -> tuple[str, ...]:
         """Return those that etcd may have for a user, beginning with the last seen to work."""
-        handover = self.handovers.of(user)
-        held = handover.passwords if handover else ()
+        rotation = self.rotations.of(user)
+        held = rotation.passwords if rotation else ()
         return tuple(dict.fromkeys(filter(None, (*held, self.applied_passwords.get(user)))))

@@ -147,7 +147,7 @@ class InstanceRecord(MachineRecord):
     """The change that the last backup before an update was for; see `render.backup.guarded`."""
     defrag_settings: str = field(default="", repr=False)
     preferred_leaders: list[str] | None = None
-    """The voters that its node prefers in handovers; None without a leader's zone."""
+    """The voters that its node prefers in leader transfers; None without a leader's zone."""
     has_tried_to_join: bool = False
     is_learner: bool = False
     joined_with: Counters = field(default_factory=Counters)

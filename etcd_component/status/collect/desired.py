@@ -23,7 +23,7 @@ from etcd_component.shared.space.defrag import rule_in
 from etcd_component.ssh import Login
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.handover import Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotations
 from etcd_component.state.records.instance import Declared, InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import access
@@ -65,7 +65,7 @@ class Files:
     services: tuple[str, ...] = ()
     """The optional services for which the state has a step."""
     hold: Hold = field(default_factory=Hold)
-    """What the cluster's unfinished handovers keep valid."""
+    """What the cluster's unfinished credential rotations keep valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +143,7 @@ class DesiredCluster:
     """By client, what those without `hosts` may still have."""
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
     """The clients with `hosts`."""
-    handovers: Handovers = field(default_factory=Handovers)
+    rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property
     def client_kinds(self) -> frozenset[str]:
@@ -260,7 +260,7 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
         },
         outdated_files=former_files.recorded(record),
         hosted=tuple(hosted_clients(record)),
-        handovers=record.access.handovers,
+        rotations=record.access.rotations,
         restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,
@@ -379,7 +379,7 @@ def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
         int(declared.rejoin),
         is_kept="server.crt" not in pki,
         services=tuple(applied.services),
-        hold=record.access.handovers.hold,
+        hold=record.access.rotations.hold,
         defrag=rule_in(applied.defrag_settings),
         missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),
     )

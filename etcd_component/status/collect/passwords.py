@@ -1,4 +1,4 @@
-"""Which password etcd has for each user, which the state cannot tell during a handover."""
+"""Which password etcd has for each user, which the state cannot tell during its rotation."""
 
 from contextlib import suppress
 

@@ -6,7 +6,7 @@ from enum import Enum, auto
 from etcd_component.status.findings.backups.future_dated import future_findings
 from etcd_component.status.findings.backups.outdated import backup_findings
 from etcd_component.status.findings.clients.copies import copy_findings
-from etcd_component.status.findings.clients.handovers import handover_findings
+from etcd_component.status.findings.clients.rotations import rotation_findings
 from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
 from etcd_component.status.findings.cluster.ca_expiry import ca_expiry_findings
 from etcd_component.status.findings.cluster.defrag import defrag_findings
@@ -74,7 +74,7 @@ class FinderStage(Enum):
     """For each server of a client. A problem here makes that server unhealthy."""
     CLIENT = auto()
     """For each client whose servers were asked."""
-    HANDOVERS = auto()
+    CREDENTIAL_ROTATIONS = auto()
     """Once, and last, because its advice refers to the other findings."""
 
 
@@ -108,7 +108,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
     FinderStage.COPIES: (copy_findings,),
     FinderStage.SERVER: (server_findings,),
     FinderStage.CLIENT: (unlisted_findings,),
-    FinderStage.HANDOVERS: (handover_findings,),
+    FinderStage.CREDENTIAL_ROTATIONS: (rotation_findings,),
 }
 """Within a stage, a report keeps this order, except that it puts causes or urgent ones first."""
 

@@ -118,9 +118,9 @@ def test_each_exemption_is_needed():
         ("lifecycle.move._stop", "turn.take confirm kill"),
         ("install.hand_back._switch_back", "await_others confirm put_back"),
         ("defrag.waiting._take_turn", "turn.take _prepare turn.release"),
-        ("defrag.waiting._prepare", "_pass_gate _hand_over _look"),
+        ("defrag.waiting._prepare", "_pass_gate _transfer_leadership _look"),
         ("defrag.job.defragment", "await_turn confirm _run"),
-        ("member.turns.leader_zone._try_to_move", "take_turn hand_over"),
+        ("member.turns.leader_zone._try_to_move", "take_turn transfer_leadership"),
     ],
 )
 def test_the_turn_is_taken_before_the_look_and_confirmed_before_the_stop(function, steps):

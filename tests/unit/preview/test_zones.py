@@ -86,6 +86,6 @@ def test_the_summary_describes_a_change_of_zones():
 
     assert summary(zoned("abc", "a")).startswith("No changes")
     assert summary(zoned("ad-", "d")) == (
-        "Cluster etcd: etcd-2 is now in zone d; etcd-3 is now in no zone; handovers of the"
-        " leadership now prefer zone d."
+        "Cluster etcd: etcd-2 is now in zone d; etcd-3 is now in no zone; leader"
+        " transfers now prefer zone d."
     )

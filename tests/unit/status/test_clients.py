@@ -22,7 +22,7 @@ from etcd_component.shared.protocol.delivery import (
     FoundSettings,
 )
 from etcd_component.shared.values.times import DAY
-from etcd_component.state.records.handover import Handover, Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 from etcd_component.status.analysis import analyze
 from etcd_component.status.clients import with_clients
 from etcd_component.status.collect import servers
@@ -159,9 +159,11 @@ def test_without_etcd_files_are_compared_and_no_server_is_blamed_for_its_login(s
     assert found(report(off(seen, 1, 2, 3), answer, error="no voter")) == "server-files"
 
 
-def test_a_handover_explains_the_former_login_and_shows_without_ssh(seen):
-    handovers = Handovers((Handover("pg", "patroni", PREFIX, Hold(("pg",)), ("pg",)),))
-    seen = replace(seen, cluster=replace(seen.cluster, handovers=handovers))
+def test_a_rotation_explains_the_former_login_and_shows_without_ssh(seen):
+    rotations = CredentialRotations(
+        (CredentialRotation("pg", "patroni", PREFIX, Hold(("pg",)), ("pg",)),)
+    )
+    seen = replace(seen, cluster=replace(seen.cluster, rotations=rotations))
     for answer in (None, server("user", "password", outdated=(FILE,))):
         assert found(report(seen, answer)) == "handover-unfinished"
         assert report(seen, answer).exit_status(fail_on_clients=True) == 1

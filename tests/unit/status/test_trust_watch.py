@@ -257,7 +257,7 @@ def test_the_connection_of_another_program_does_not_prove_that_patroni_has_moved
     assert (site.changed, site.at["primary"]) == ([*NAMES[:2]], NAMES[2])
 
 
-def test_a_scope_whose_servers_are_shown_is_not_disturbed():
+def test_a_scope_whose_servers_are_verified_is_not_disturbed():
     for proven, disturbed in (([MAIN.prefix], set()), (["/other/"], {"primary", "replica"})):
         site = Site()
         TrustChangeWatch(site, restarts=False, proven=proven).check(NAMES[:2], NAMES[2:])

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import observe
-from etcd_component.agent.etcd.leadership import hand_over
+from etcd_component.agent.etcd.leadership import transfer_leadership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import preferred_leaders
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 
 def install(run: Run[LeaderZoneOptions]) -> None:
-    """Record which voters the handovers of this member prefer."""
+    """Record which voters the leader transfers of this member prefer."""
     names = run.options.voters
     preferred_leaders.write(run.paths, names)
-    say(f"{run.options.name}: handovers prefer {', '.join(names) or 'no member'}")
+    say(f"{run.options.name}: leader transfers prefer {', '.join(names) or 'no member'}")
 
 
 def is_installed(paths: Paths) -> bool:
@@ -104,6 +104,6 @@ def _try_to_move(
     chosen = successor(session, leader, names)
     if isinstance(chosen, Refuse):
         return chosen
-    hand_over(session, leader.client_url, chosen.id)
+    transfer_leadership(session, leader.client_url, chosen.id)
     say(f"{chosen.name} took over as leader from {leader.name}")
     return chosen.name

@@ -6,7 +6,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Client
 from etcd_component.model.expiry import described_end, expires_soon
 from etcd_component.model.words import join_words, some_of
-from etcd_component.plan.delivery.shown import HandoverObstacle, Reason
+from etcd_component.plan.delivery.verification import Reason, ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.view import ClientsView
@@ -69,7 +69,7 @@ _TYPES = {
 
 
 def server_findings(
-    row: ServerRow, obstacles: Sequence[HandoverObstacle], view: ClientsView
+    row: ServerRow, obstacles: Sequence[ServerObstacle], view: ClientsView
 ) -> Iterator[Finding]:
     """Report what is wrong on one server. `obstacles` are those of its client."""
     drift = [*_drift(row, view)]
@@ -91,7 +91,7 @@ def server_findings(
 
 
 def unlisted_findings(
-    client: Client, obstacles: Sequence[HandoverObstacle], view: ClientsView
+    client: Client, obstacles: Sequence[ServerObstacle], view: ClientsView
 ) -> Iterator[Finding]:
     """Report the live members that get no files. Without a quorum, no key shows who is live."""
     for each in obstacles:
@@ -99,7 +99,7 @@ def unlisted_findings(
             yield Finding(UNLISTED, each.text, view.then_update(each.remedy), client.name)
 
 
-def _applies(obstacle: HandoverObstacle, row: ServerRow, *, has_drift: bool) -> bool:
+def _applies(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bool:
     if obstacle.reason is Reason.NEEDS_RESTART:
         return not has_drift  # A restart would take up the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:
@@ -109,9 +109,9 @@ def _applies(obstacle: HandoverObstacle, row: ServerRow, *, has_drift: bool) -> 
 
 
 def _unexplained(row: ServerRow, view: ClientsView) -> list[str]:
-    """Return the parts that differ, except a login that a handover has yet to replace."""
-    handovers = view.observation.cluster.handovers.to(row.client)
-    pending = (USER, PASSWORD) if any(each.hold.users for each in handovers) else ()
+    """Return the parts that differ, except a login that a rotation has yet to replace."""
+    rotations = view.observation.cluster.rotations.to(row.client)
+    pending = (USER, PASSWORD) if any(each.hold.users for each in rotations) else ()
     return [part for part in row.differs if part not in pending]
 
 
@@ -125,7 +125,7 @@ def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
 
 
 def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
-    """Report what holds up no handover, such as overridden endpoints."""
+    """Report what holds up no credential rotation, such as overridden endpoints."""
     if row.report.error:
         yield Finding(UNUSED, f"{row.address}: " + row.report.error, view.then_update(), row.client)
     for program in row.report.programs:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Client
-from etcd_component.plan.delivery.shown import HandoverObstacle, Successor, unshown
+from etcd_component.plan.delivery.verification import ServerObstacle, Successor, unverified
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.results import Observation, ServerRow
 from etcd_component.status.triage.fix import runnable
@@ -25,11 +25,11 @@ class ClientsView:
         for address, report in self.observation.servers.get(client.name, {}).items():
             yield ServerRow(client.name, address, report)
 
-    def obstacles(self, client: Client) -> list[HandoverObstacle]:
-        """Return all that is not shown to have the client's files, also in an accepted scope."""
+    def obstacles(self, client: Client) -> list[ServerObstacle]:
+        """Return all that is not verified to have the client's files, also in an accepted scope."""
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]
-        return unshown(client, servers[client.name], self.reading, ~Successor(0), others=others)
+        return unverified(client, servers[client.name], self.reading, ~Successor(0), others=others)
 
     def then_update(self, first: str = "") -> Remedy:
         """Advise an update of this stack, after any other step."""

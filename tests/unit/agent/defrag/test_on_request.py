@@ -17,7 +17,7 @@ from tests.unit.helpers.codes import Code
 pytestmark = pytest.mark.usefixtures("joined")
 
 
-def test_a_leader_hands_over_first_and_frees_the_turn_afterwards(etcd):
+def test_a_leader_transfers_first_and_frees_the_turn_afterwards(etcd):
     etcd.leader = 1
     etcd.run("defrag", compact_to=5)
     assert etcd.changes == ["compaction", "transfer-leadership 2", "defragment"]
@@ -78,7 +78,7 @@ def test_a_member_is_not_paused_if_no_majority_confirms_its_turn(etcd):
     etcd.refuses("defrag", "no majority of the voters has confirmed")
 
 
-def test_a_member_is_not_paused_if_its_turn_expires_during_the_handover(etcd):
+def test_a_member_is_not_paused_if_its_turn_expires_during_the_leader_transfer(etcd):
     etcd.leader = 1
     etcd.after("transfer-leadership 2", lambda: etcd.sleep(VALIDITY))
     etcd.refuses("defrag", Code("turn-not-confirmed"), after=["transfer-leadership 2"])

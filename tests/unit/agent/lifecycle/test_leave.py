@@ -79,14 +79,14 @@ def test_a_member_stays_once_its_turn_has_expired(etcd):
     etcd.refuses("leave", Code("turn-not-confirmed"))
 
 
-def test_a_member_that_is_down_needs_neither_the_turn_nor_a_handover(etcd):
+def test_a_member_that_is_down_needs_neither_the_turn_nor_a_leader_transfer(etcd):
     etcd.running.clear()
     etcd.turn_holder, etcd.leader = "etcd-3", 1
     etcd.run("leave")
     assert etcd.changes == ["remove 1"]
 
 
-def test_a_leader_hands_over_before_it_is_removed(etcd):
+def test_a_leader_transfers_before_it_is_removed(etcd):
     etcd.leader = 1
     etcd.run("leave")
     assert etcd.changes == ["transfer-leadership 2", "remove 1", "stop"]

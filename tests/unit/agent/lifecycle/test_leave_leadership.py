@@ -11,7 +11,7 @@ from tests.unit.agent.fake_etcd import FakeClient, instance, member, session
 TRANSFER = "maintenance/transfer-leadership"
 
 
-def hand_over(monkeypatch, *, leader, failures, seconds):
+def transfer_leadership(monkeypatch, *, leader, failures, seconds):
     """The calls with which member 1 hands over, if the first `failures` transfers fail."""
 
     def answer(call):
@@ -24,21 +24,21 @@ def hand_over(monkeypatch, *, leader, failures, seconds):
     client = FakeClient(answer)
     root = session(client, leave=seconds)
     root.choose(["https://m2:2379"])
-    leave._hand_over(root, instance(), member(1))
+    leave._transfer_leadership(root, instance(), member(1))
     return client
 
 
 def test_a_follower_transfers_nothing(monkeypatch):
-    assert TRANSFER not in hand_over(monkeypatch, leader=2, failures=0, seconds=0).methods
+    assert TRANSFER not in transfer_leadership(monkeypatch, leader=2, failures=0, seconds=0).methods
 
 
 def test_a_failed_transfer_is_repeated_after_a_new_login(monkeypatch):
-    client = hand_over(monkeypatch, leader=1, failures=1, seconds=60)
+    client = transfer_leadership(monkeypatch, leader=1, failures=1, seconds=60)
     assert client.methods[-3:] == ["auth/authenticate", "maintenance/status", TRANSFER]
     assert (client.calls[-1].url, client.calls[-1].body) == ("https://m1:2379", {"targetID": "2"})
 
 
-def test_a_leader_that_cannot_hand_over_stays(monkeypatch):
+def test_a_leader_that_cannot_transfer_leadership_stays(monkeypatch):
     text = r"^etcd-1 is the leader and could not hand over: no\. Nothing was removed$"
     with pytest.raises(Refusal, match=text):
-        hand_over(monkeypatch, leader=1, failures=9, seconds=0)
+        transfer_leadership(monkeypatch, leader=1, failures=9, seconds=0)

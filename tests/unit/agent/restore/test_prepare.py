@@ -215,7 +215,7 @@ def test_data_without_root_is_prepared_without_a_login(node, etcd):
 
 
 @pytest.mark.parametrize("held", ["pg", "another"])
-def test_a_backup_keeps_an_interim_user_only_for_an_open_handover(node, etcd, monkeypatch, held):
+def test_a_backup_keeps_an_interim_user_only_for_an_open_rotation(node, etcd, monkeypatch, held):
     node.run("hold", json.dumps({"users": [held], "roles": [], "serials": []}))
     monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: ["pg", "pg+interim-1"])
     monkeypatch.setattr(prepare.root, "session", session := MagicMock())

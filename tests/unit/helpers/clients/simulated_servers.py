@@ -4,7 +4,7 @@ import threading
 from dataclasses import dataclass, replace
 
 from etcd_component.model import Client, Delivery, Permission
-from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.shared.access.hold import Hold, interim_user, lasting_user
@@ -18,7 +18,7 @@ PREFIX = "/pg/main/"
 PRIMARY, REPLICA = "10.10.20.10", "10.10.20.11"
 HOSTS = Delivery((node(PRIMARY), node(REPLICA)))
 MAIN = Client("main", "patroni", Permission("readwrite", "prefix", PREFIX), delivery=HOSTS)
-PASSWORD = Handover("main", "patroni", PREFIX, Hold(("main",)), ("main",), ("old",))
+PASSWORD = CredentialRotation("main", "patroni", PREFIX, Hold(("main",)), ("main",), ("old",))
 RENAME = replace(PASSWORD, hold=Hold(("main",), ("main",), ("a1",)), successors=("next",))
 REVOCATION = replace(PASSWORD, hold=Hold(serials=("a1",)), passwords=())
 
@@ -47,11 +47,13 @@ class World:
         self.kill_after, self.is_paused, self.failing = kill_after, False, set()
         self._lock = threading.Lock()
 
-    def update(self, *handovers, client=MAIN, password="old", certificate="a1", accepted=()):
+    def update(self, *rotations, client=MAIN, password="old", certificate="a1", accepted=()):
         self.declared = {client.name}
         self.users.setdefault(client.name, password)
         clients = (client,) if client.delivery else ()
-        plan = DeliveryPlan(clients, Handovers(handovers, 1), frozenset({"a1"} - {certificate}))
+        plan = DeliveryPlan(
+            clients, CredentialRotations(rotations, 1), frozenset({"a1"} - {certificate})
+        )
         bundle = ClientBundle(
             "etcd", client.name, "patroni", PREFIX, (), password, "ca", certificate, "key"
         )

@@ -123,7 +123,7 @@ def advice(stack):
 
 
 @STEPS
-def test_shown_servers_need_no_reset_and_no_check(before, after):
+def test_verified_servers_need_no_reset_and_no_check(before, after):
     stack = rotation(before, after)
     assert not refusal(stack)
     assert not advice(stack)
@@ -220,7 +220,7 @@ def test_a_server_that_is_down_does_not_keep_another_client():
 @pytest.mark.parametrize(
     "edit", [{"password_generation": 2}, {"name": "pg2"}, {"cert_generation": 2, "revoked": (1,)}]
 )
-def test_a_handover_lifts_the_refusal(edit):
+def test_a_rotation_lifts_the_refusal(edit):
     for before in (HOSTED, PG):
         stack = review(edited(**edit), clients=(before,))
         assert verdict(stack) == HARMLESS
@@ -232,7 +232,7 @@ def test_a_handover_lifts_the_refusal(edit):
 
 @pytest.mark.parametrize("name", ["pg", "pg2"])
 @pytest.mark.parametrize("permission", [COPIED.permission, Permission("read", "prefix", "/pg/")])
-def test_a_handover_does_not_excuse_lost_rights(name, permission):
+def test_a_rotation_does_not_excuse_lost_rights(name, permission):
     stack = review(edited(name=name, permission=permission, password_generation=2))
     assert verdict(stack) == CERTAIN
     assert not re.search(HAND_WORK, said(stack))
@@ -244,7 +244,7 @@ def test_a_second_user_does_not_excuse_the_removal_of_the_delivered_one():
     assert verdict(review(hosted(), clients=(HOSTED, spare))) == HARMLESS
 
 
-def test_a_shown_scope_does_not_log_in_as_root():
+def test_a_verified_scope_does_not_log_in_as_root():
     after = hosted(root_password=None, root_password_generation=2)
     assert not said(review(after))
     assert "etcd-cluster status" in said(review(after, second=DOWN))
@@ -272,7 +272,7 @@ def test_a_login_that_a_running_patroni_is_seen_to_use_does_not_end():
 
 
 @pytest.mark.parametrize("second", [DOWN, running(has_loaded_login=False)])
-def test_a_former_user_stays_until_each_server_is_shown_to_do_without_it(second):
+def test_a_former_user_stays_until_each_server_is_verified_to_do_without_it(second):
     users = (User("former", ("pg",)),)
     stack = review(hosted(), second=second, users=users)
     (found,) = refusals(stack)

@@ -37,7 +37,7 @@ def password_in(made):
 
 
 def left_open(made):
-    return record_of(parse(export(made, revealed=True))).access.handovers.unfinished
+    return record_of(parse(export(made, revealed=True))).access.rotations.unfinished
 
 
 @pytest.fixture
@@ -94,7 +94,7 @@ def test_outputs_keep_the_old_password_while_a_server_is_down(world):
 def test_an_unexpected_error_fails_no_update(world):
     world.visit = lambda *_: {}["a secret"]
     assert password_in(update(model(password="new"))) == "old"
-    assert "KeyError in etcd_component.resources.delivery.courier, line " in str(world.warnings)
+    assert "KeyError in etcd_component.resources.delivery.deployer, line " in str(world.warnings)
     assert "a secret" not in str(world.warnings)
 
 

@@ -29,7 +29,7 @@ EDITS = {
     "rename": (RENAME, RENAMED),
     "revocation": (REVOCATION, {"certificate": "a2"}),
 }
-each_edit = pytest.mark.parametrize(("handover", "edit"), EDITS.values(), ids=EDITS)
+each_edit = pytest.mark.parametrize(("rotation", "edit"), EDITS.values(), ids=EDITS)
 each_step = pytest.mark.parametrize("step", range(1, len(STEPS) + 1))
 
 
@@ -37,10 +37,10 @@ def warned(done):
     return "\n".join(closing_lines.warnings(done))
 
 
-def killed(step, handover, **edit):
+def killed(step, rotation, **edit):
     world = World(kill_after=step)
     with pytest.raises(Killed):
-        world.update(handover, **edit)
+        world.update(rotation, **edit)
     world.kill_after = None
     return world
 
@@ -59,9 +59,9 @@ def test_an_update_without_a_change_logs_in_once_and_says_nothing():
 
 def test_each_server_with_the_same_problem_is_named():
     done = World().update()
-    for place, report in done.courier.reports.items():
+    for place, report in done.deployer.reports.items():
         programs = tuple(replace(each, problem="it has a sample") for each in report.programs)
-        done.courier.reports[place] = replace(report, programs=programs)
+        done.deployer.reports[place] = replace(report, programs=programs)
     assert all(f"{each}: it has a sample" in warned(done) for each in (PRIMARY, REPLICA))
 
 
@@ -105,7 +105,7 @@ def test_after_a_kill_a_server_is_down(step, down):
 
 
 @each_step
-def test_without_hosts_a_killed_handover_ends_only_if_that_is_accepted(step):
+def test_without_hosts_a_killed_rotation_ends_only_if_that_is_accepted(step):
     world = killed(step, PASSWORD, password="new")
     world.visits.clear()
     orphan, client = replace(RESUMED, successors=()), replace(MAIN, delivery=None)
@@ -128,12 +128,12 @@ def test_a_killed_rename_is_finished(step):
 @each_edit
 @pytest.mark.parametrize("fault", ["is_down", "is_full"])
 @pytest.mark.parametrize("is_paused", [False, True])
-def test_a_server_that_is_behind_keeps_what_it_has(handover, edit, fault, is_paused):
+def test_a_server_that_is_behind_keeps_what_it_has(rotation, edit, fault, is_paused):
     world = World()
     world.is_paused = is_paused
     setattr(world.machines[REPLICA], fault, True)
-    done = world.update(handover, **edit)
-    assert (world.gaps, done.left.unfinished) == ([], (handover,))
+    done = world.update(rotation, **edit)
+    assert (world.gaps, done.left.unfinished) == ([], (rotation,))
     (warning,) = closing_lines.warnings(done)
     assert "valid for now" in warning
     assert REPLICA in warning
@@ -141,10 +141,10 @@ def test_a_server_that_is_behind_keeps_what_it_has(handover, edit, fault, is_pau
 
 
 @each_edit
-def test_a_live_member_that_hosts_lacks_keeps_what_it_has(handover, edit):
+def test_a_live_member_that_hosts_lacks_keeps_what_it_has(rotation, edit):
     world = World()
     client = replace(edit.get("client", MAIN), delivery=Delivery(HOSTS.servers[:1]))
-    assert REPLICA in warned(world.update(handover, **edit | {"client": client}))
+    assert REPLICA in warned(world.update(rotation, **edit | {"client": client}))
     assert world.gaps == []
 
 
@@ -164,11 +164,11 @@ def test_an_overwritten_server_gets_the_old_password_while_that_is_held():
 
 
 @each_edit
-def test_an_accepted_scope_waits_for_no_server(handover, edit):
+def test_an_accepted_scope_waits_for_no_server(rotation, edit):
     world = World()
     world.machines[REPLICA].is_down = True
-    done = world.update(handover, accepted=["main"], **edit)
-    assert done.finished == [handover]
+    done = world.update(rotation, accepted=["main"], **edit)
+    assert done.finished == [rotation]
     assert world.machines[PRIMARY].loaded in world.users.items()
     assert f"is locked out.\n  {REPLICA} does not answer" in warned(done)
 
@@ -190,7 +190,7 @@ def test_a_reverted_revocation_waits_for_no_server():
 
 
 @pytest.mark.parametrize("failing", ["outdated", "interim", "release"])
-def test_a_member_that_fails_keeps_the_handover_open(failing):
+def test_a_member_that_fails_keeps_the_rotation_open(failing):
     world = World()
     world.failing = {failing}
     done = world.update(PASSWORD, password="new")

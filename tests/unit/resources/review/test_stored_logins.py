@@ -20,7 +20,7 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
 from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
 from etcd_component.state.last_update import parse
-from etcd_component.state.records.handover import Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotations
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.helpers.clients.simulated_servers import (
     MAIN,
@@ -183,8 +183,8 @@ def test_a_right_file_is_reloaded_after_an_interruption(world):
 @pytest.mark.parametrize("in_etcd", ["older", "old"])
 def test_an_open_change_of_password_gives_the_one_that_etcd_accepts(world, in_etcd):
     previous = (stack := edit(**RESTART)).clusters[0].previous
-    handovers = Handovers((replace(PASSWORD, passwords=("older",)),))
-    previous = replace(previous, access=replace(previous.access, handovers=handovers))
+    rotations = CredentialRotations((replace(PASSWORD, passwords=("older",)),))
+    previous = replace(previous, access=replace(previous.access, rotations=rotations))
     world.users = {"main": in_etcd, "main+interim-1": "old"}
     replica = world.machines[REPLICA]
     replica.stored = replica.loaded = ("main+interim-1", "old")

@@ -91,7 +91,7 @@ def test_a_secret_zone_works_with_a_warning(warned):
 
 
 @pytest.mark.parametrize(
-    ("option", "has_run", "hands_over"),
+    ("option", "has_run", "transfers"),
     [
         ("YES", False, True),
         ("TARGET", True, False),
@@ -101,7 +101,7 @@ def test_a_secret_zone_works_with_a_warning(warned):
         ("EXPECT_NO_CHANGES", False, False),
     ],
 )
-def test_which_updates_end_with_a_handover(monkeypatch, option, has_run, hands_over):
+def test_which_updates_end_with_a_leader_transfer(monkeypatch, option, has_run, transfers):
     model, calls = zoned("a", "a"), []
     before = state_after(recorded(model))
     state = {name: {"stdout": each.stdout} for name, each in before.commands.items()}
@@ -111,4 +111,4 @@ def test_which_updates_end_with_a_handover(monkeypatch, option, has_run, hands_o
     monkeypatch.setattr(leader_zone, "sdk", SimpleNamespace(is_mocked=lambda: False))
     monkeypatch.setattr(leader_zone, "_place", lambda *arguments: calls.append(arguments))
     record(model, before=before, state=state)
-    assert bool(calls) is hands_over
+    assert bool(calls) is transfers

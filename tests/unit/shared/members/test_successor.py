@@ -1,4 +1,4 @@
-"""A handover prefers the leader's zone, but only its healthy voters."""
+"""A leader transfer prefers the leader's zone, but only its healthy voters."""
 
 from dataclasses import replace
 

@@ -63,7 +63,7 @@ def test_the_cause_comes_first_and_alone_has_steps(three, key, seen):
     assert (first.member, first.key, first.kind) == ("etcd-2", key, RemedyKind.MANUAL)
     assert first.steps
     assert not any(each.steps for each in others)
-    assert f"`{key}`" in (Path(__file__).parents[4] / "docs/reference/status.md").read_text()
+    assert f"`{key}`" in (Path(__file__).parents[5] / "docs/reference/status.md").read_text()
 
 
 @pytest.mark.parametrize(

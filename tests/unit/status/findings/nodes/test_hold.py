@@ -1,4 +1,4 @@
-"""What a handover holds is no drift, but a hold without a handover is."""
+"""What a credential rotation holds is no drift, but a hold without a rotation is."""
 
 import base64
 from dataclasses import replace
@@ -38,7 +38,7 @@ def test_a_hold_excuses_no_other_certificate():
     assert "(revoked.crl) differs" in messages(HOLD, ["a", "b"])
 
 
-def test_a_hold_without_a_handover_is_reported():
+def test_a_hold_without_a_rotation_is_reported():
     found = messages(Hold(), ["a"])
     assert "still keeps user pg and role pg and certificate a valid" in found
     assert "user pg, pg+interim-1 and role pg" in found

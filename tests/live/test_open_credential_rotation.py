@@ -1,4 +1,4 @@
-"""A handover that waits for a server outlasts what happens to the members meanwhile."""
+"""A credential rotation that waits for a server outlasts what happens to the members meanwhile."""
 
 import pytest
 

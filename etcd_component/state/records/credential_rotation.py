@@ -9,19 +9,19 @@ from etcd_component.shared.access.hold import Hold
 
 
 @dataclass(frozen=True, slots=True)
-class Handover:
+class CredentialRotation:
     """The unfinished retirement of one client's password, user or certificates."""
 
     client: str
     """After a rename, this is the former name."""
     kind: Kind
     keys: str
-    """The client's prefix or key when the handover began."""
+    """The client's prefix or key when the rotation began."""
     hold: Hold
     successors: tuple[str, ...] = ()
-    """The clients whose servers must be shown: itself, or those that replace it.
+    """The clients whose servers must be verified: itself, or those that replace it.
 
-    It has none if they were removed, or lost their `hosts`, after the handover began.
+    It has none if they were removed, or lost their `hosts`, after the rotation began.
     """
     passwords: tuple[str, ...] = field(default=(), repr=False)
     """Those that etcd may have for the held user `client`. The first was the last seen to work.
@@ -31,25 +31,25 @@ class Handover:
 
 
 @dataclass(frozen=True, slots=True)
-class Handovers:
-    """The unfinished handovers of a cluster.
+class CredentialRotations:
+    """The unfinished rotations of a cluster.
 
     An update records them twice under one number: before its steps, and after its delivery.
     """
 
-    unfinished: tuple[Handover, ...] = ()
+    unfinished: tuple[CredentialRotation, ...] = ()
     number: int = 0
-    """So many updates have had a handover."""
+    """So many updates have had a rotation."""
 
     @property
     def hold(self) -> Hold:
         """All that they keep valid."""
         return reduce(or_, (each.hold for each in self.unfinished), Hold())
 
-    def of(self, client: str) -> Handover | None:
-        """Return the handover of what a client has had under this name."""
+    def of(self, client: str) -> CredentialRotation | None:
+        """Return the rotation of what a client has had under this name."""
         return next((each for each in self.unfinished if each.client == client), None)
 
-    def to(self, client: str) -> list[Handover]:
+    def to(self, client: str) -> list[CredentialRotation]:
         """Return those that wait for the servers of a client."""
         return [each for each in self.unfinished if client in each.successors]

@@ -1,4 +1,4 @@
-"""A handover that is killed, or lacks a server, leaves a Patroni that works."""
+"""A credential rotation that is killed, or lacks a server, leaves a Patroni that works."""
 
 from pathlib import Path
 from unittest import mock
@@ -120,7 +120,7 @@ def test_a_server_that_is_down_keeps_its_login_and_certificate(story):
     assert [role for role, *_ in {*before} & {*postgres_processes(story.pair)}] == ["primary"]
 
 
-def test_a_targeted_update_begins_a_handover_that_a_whole_one_finishes(story):
+def test_a_targeted_update_begins_a_rotation_that_a_whole_one_finishes(story):
     stack, former = story.stack, story.login
     password = "given-in-a-targeted-update"
     with same_primary(story.pair):

@@ -1,6 +1,6 @@
-"""The rule for whether the servers of a client are shown to use a new login, certificate or CA.
+"""The rule for whether the servers of a client are verified to use a new login, certificate or CA.
 
-An update, its review and the status all ask it. What was not seen is never shown.
+An update, its review and the status all ask it. What was not seen is never verified.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
@@ -33,7 +33,7 @@ class Successor(Flag):
 
 
 class Reason(Enum):
-    """Why a server is not shown."""
+    """Why a server is not verified."""
 
     NO_ANSWER = auto()
     UNLISTED = auto()
@@ -50,8 +50,8 @@ class Reason(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class HandoverObstacle:
-    """One server, or one program on it, that is not shown."""
+class ServerObstacle:
+    """One server, or one program on it, that is not verified."""
 
     server: str
     """Its address, or the name of a member that is not listed. Empty if no server is known."""
@@ -84,24 +84,24 @@ def obstacles(
     successor: Successor,
     *,
     others: Iterable[DeliveryReport] = (),
-) -> list[HandoverObstacle]:
+) -> list[ServerObstacle]:
     """Return what keeps the predecessor valid; nothing if it may end.
 
     `accepted` is `etcd_accept_demotion`. `others` are the reports of the cluster's other clients,
     whose servers may run members of the same scopes.
     """
-    found = unshown(client, reports, reading, successor, others=others)
+    found = unverified(client, reports, reading, successor, others=others)
     return [each for each in found if not is_waived(each, accepted)]
 
 
-def unshown(
+def unverified(
     client: Client,
     reports: Reports,
     reading: ScopesReading,
     successor: Successor,
     *,
     others: Iterable[DeliveryReport] = (),
-) -> list[HandoverObstacle]:
+) -> list[ServerObstacle]:
     """Return all obstacles, also those of scopes whose demotion is accepted."""
     listed = [each.address for each in client.delivery.servers] if client.delivery else []
     unasked = DeliveryReport(client.name, "it was not asked", has_answered=False)
@@ -123,28 +123,28 @@ def unshown(
 
 
 def without_successor(
-    handover: Handover,
+    rotation: CredentialRotation,
     successors: Sequence[Client],
     reading: ScopesReading,
     accepted: Collection[str],
-) -> list[HandoverObstacle]:
+) -> list[ServerObstacle]:
     """Return an obstacle for each live scope of a retired client that no successor covers."""
     keys = tuple(each.permission.key for each in successors)
-    if handover.kind != PATRONI or handover.keys.startswith(keys):
+    if rotation.kind != PATRONI or rotation.keys.startswith(keys):
         return []
-    found = [*_of_keys(handover.keys, reading)]
-    for scope in scopes_of(PATRONI, handover.keys, reading):
+    found = [*_of_keys(rotation.keys, reading)]
+    for scope in scopes_of(PATRONI, rotation.keys, reading):
         if (scope.servers or scope.is_paused) and not scope.prefix.startswith(keys):
             members = join_words(map(member_title, scope.servers)) or "its paused servers"
-            text = f"scope {scope.name} may still use {handover.client} on {members}"
+            text = f"scope {scope.name} may still use {rotation.client} on {members}"
             fix = f"declare a client with `hosts` for {scope.prefix}"
             found.append(_obstacle("", Reason.UNLISTED, text, fix, scope.prefix))
     return [each for each in found if not is_waived(each, accepted)]
 
 
-def needed_by(plan: DeliveryPlan, *handovers: Handover) -> Successor:
-    """Return what must be shown before these handovers end."""
-    hold, needed = Handovers(handovers).hold, Successor(0)
+def needed_by(plan: DeliveryPlan, *rotations: CredentialRotation) -> Successor:
+    """Return what must be verified before these rotations end."""
+    hold, needed = CredentialRotations(rotations).hold, Successor(0)
     if hold.users:
         needed |= Successor.LOGIN
     if plan.revoked.intersection(hold.serials):
@@ -157,7 +157,7 @@ def with_recorded_servers(client: Client) -> Client:
     return replace(client, delivery=client.delivery and replace(client.delivery, is_complete=True))
 
 
-def is_waived(obstacle: HandoverObstacle, accepted: Collection[str]) -> bool:
+def is_waived(obstacle: ServerObstacle, accepted: Collection[str]) -> bool:
     """Tell whether each scope that may depend on the server may be demoted.
 
     A pause does not count: it only defers the demotion, and does not protect vip-manager.
@@ -200,9 +200,9 @@ def _all_prefixes(client: Client, reports: Reports, scopes: Sequence[Scope]) -> 
 
 def _obstacle(
     server: str, reason: Reason, text: str, fix: str = "", prefix: str = ""
-) -> HandoverObstacle:
+) -> ServerObstacle:
     remedy = by_hand(Action.OTHER, fix) if fix else Remedy("")
-    return HandoverObstacle(server, reason, text, remedy, (prefix,) if prefix else ())
+    return ServerObstacle(server, reason, text, remedy, (prefix,) if prefix else ())
 
 
 # ---- the servers
@@ -210,7 +210,7 @@ def _obstacle(
 
 def _of_server(
     client: Client, address: str, report: DeliveryReport, successor: Successor
-) -> Iterator[HandoverObstacle]:
+) -> Iterator[ServerObstacle]:
     if kind_of(report.error) is Kind.SUDO:  # The server runs, and the error has its own fix.
         yield _obstacle(address, Reason.NO_ANSWER, f"{address}: {report.error}")
     elif not report.has_answered:
@@ -301,7 +301,7 @@ def _restart(client: Client, program: ClientProgram) -> str:
 
 def _of_keys(
     keys: str, reading: ScopesReading, known: Sequence[str] = ()
-) -> Iterator[HandoverObstacle]:
+) -> Iterator[ServerObstacle]:
     """The whole prefix depends on this obstacle, because it may have more scopes than `known`."""
     if reading.error or reading.is_stale:
         fix = "correct what `etcd-cluster status` reports"
@@ -321,7 +321,7 @@ def _may_hide_scopes(keys: str, reading: ScopesReading) -> bool:
 
 def _of_members(
     client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[DeliveryReport]
-) -> Iterator[HandoverObstacle]:
+) -> Iterator[ServerObstacle]:
     """Find the members by name, because they may advertise other addresses than `hosts` has."""
     silent = {address for address, each in reports.items() if not each.has_answered}
     programs = own_programs(reports.values())
@@ -348,7 +348,7 @@ def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
     return is_same and (program.is_running or has_ended)
 
 
-def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> HandoverObstacle:
+def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> ServerObstacle:
     text = f"{member_title(member)} is a live member of scope {scope.name}"
     fix = "add its server there"
     if address := next((each for each in member.hosts if each in reports), ""):

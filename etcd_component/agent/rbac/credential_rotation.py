@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def outdated(run: Run[AccountOptions]) -> None:
-    """Print the users whose new password is not shown to be set. Raises Refusal."""
+    """Print the users whose new password is not verified to be set. Raises Refusal."""
     session = _session(run)
     # etcd checks no password while authentication is off.
     names = [

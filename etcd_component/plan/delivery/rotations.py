@@ -6,7 +6,7 @@ from dataclasses import replace
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Client, Cluster, Permission
-from etcd_component.plan.delivery.types import DeliveryPlan, Handover, Handovers
+from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import RevocationPlan
 from etcd_component.shared.access.hold import Hold
@@ -14,16 +14,16 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 
 def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan) -> DeliveryPlan:
-    """Add the handovers of this edit to the recorded ones, which only a release ends."""
+    """Add the rotations of this edit to the recorded ones, which only a release ends."""
     clients = tuple(each for each in cluster.settings.clients if each.delivery)
-    recorded = previous.access.handovers
+    recorded = previous.access.rotations
     revoked = _serials(previous, revocations.labels).union(*revocations.ended.values())
     newly_revoked = revoked - _revoked_before(previous)
     unfinished = []
     for former in _former_clients(previous, clients):
         name = former.client
         successors = tuple(each.name for each in _successors(previous, cluster, former))
-        # The servers of an unfinished handover may have either login, so no guard can judge them.
+        # The servers of an unfinished rotation may have either login, so no guard can judge them.
         if not (successors or recorded.of(name) or recorded.to(name)):
             continue
         serials = Hold(serials=tuple(previous.pki.issued(name).serials & newly_revoked))
@@ -32,27 +32,31 @@ def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPl
             unfinished.append(
                 replace(former, hold=hold, successors=successors, passwords=passwords)
             )
-    handovers = Handovers(tuple(unfinished), recorded.number + bool(unfinished))
-    return DeliveryPlan(clients, handovers, frozenset(revoked & {*handovers.hold.serials}))
+    rotations = CredentialRotations(tuple(unfinished), recorded.number + bool(unfinished))
+    return DeliveryPlan(clients, rotations, frozenset(revoked & {*rotations.hold.serials}))
 
 
-def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[Handover]:
-    """Return a handover for each client that a server may use: the recorded or an empty one.
+def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[CredentialRotation]:
+    """Return a rotation for each client that a server may use: the recorded or an empty one.
 
     `previous.declared` lacks the clients that an interrupted update has created.
     """
-    recorded, declared = previous.access.handovers.unfinished, previous.declared
+    recorded, declared = previous.access.rotations.unfinished, previous.declared
     known = {each.name: (each.kind, each.permission.key) for each in clients}
     known |= {name: (each.kind, each.keys) for each in recorded for name in each.successors}
     for name, kind in declared.get("clients", {}).items():
         keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
         known[name] = kind, next(keys, "")
-    empty = {name: Handover(name, kind, keys, Hold()) for name, (kind, keys) in known.items()}
+    empty = {
+        name: CredentialRotation(name, kind, keys, Hold()) for name, (kind, keys) in known.items()
+    }
     found = empty | {each.client: each for each in recorded}
     return [found[name] for name in sorted(found)]
 
 
-def _successors(previous: ClusterRecord, cluster: Cluster, former: Handover) -> Iterator[Client]:
+def _successors(
+    previous: ClusterRecord, cluster: Cluster, former: CredentialRotation
+) -> Iterator[Client]:
     """Yield the client itself if it stays, and otherwise those that take over its keys.
 
     Each may have only a part of them, as when one for a namespace is split by scope.

@@ -1,24 +1,24 @@
-"""A cluster's unfinished handovers, from the newer of their two records."""
+"""A cluster's unfinished credential rotations, from the newer of their two records."""
 
 from etcd_component.model import resource_types
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.records.handover import Handover, Handovers
+from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 from etcd_component.state.values import is_secret
 
 
-def read(state: LastUpdate, cluster: str) -> Handovers:
+def read(state: LastUpdate, cluster: str) -> CredentialRotations:
     """Return what the last update left open, or what it began if it was interrupted."""
     begun = _recorded_by(state, resource_types.PKI, cluster)
     left = _recorded_by(state, resource_types.CLUSTER, cluster)
     return begun if begun.number > left.number else left
 
 
-def _recorded_by(state: LastUpdate, kind: str, cluster: str) -> Handovers:
+def _recorded_by(state: LastUpdate, kind: str, cluster: str) -> CredentialRotations:
     output = state.output(kind, cluster, "handovers") or {}
     passwords = state.output(kind, cluster, "held_passwords") or {}
     unfinished = (
-        Handover(
+        CredentialRotation(
             each["client"],
             each["kind"],
             each["keys"],
@@ -28,4 +28,4 @@ def _recorded_by(state: LastUpdate, kind: str, cluster: str) -> Handovers:
         )
         for each in output.get("unfinished", ())
     )
-    return Handovers(tuple(unfinished), int(output.get("number", 0)))
+    return CredentialRotations(tuple(unfinished), int(output.get("number", 0)))

@@ -1,15 +1,20 @@
-"""A server is shown only by its report, and the keys of Patroni name those that are missing."""
+"""A server is verified only by its report, and the keys of Patroni name those that are missing."""
 
 from dataclasses import replace
 
 import pytest
 
 from etcd_component.model import Client, Delivery, Permission
-from etcd_component.plan.delivery.shown import Reason, Successor, obstacles, without_successor
+from etcd_component.plan.delivery.verification import (
+    Reason,
+    Successor,
+    obstacles,
+    without_successor,
+)
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, DeliveryReport
-from etcd_component.state.records.handover import Handover
+from etcd_component.state.records.credential_rotation import CredentialRotation
 from tests.unit.plan.delivery.client_reports import (
     DOWN,
     FIRST,
@@ -75,7 +80,7 @@ def test_a_server_without_patroni_or_with_another_etcd_holds_nothing_up():
     assert reasons(DeliveryReport("pg", "it crashed"), ALONE) == [Reason.UNDELIVERABLE]
 
 
-def test_nothing_seen_is_not_shown():
+def test_nothing_seen_is_not_verified():
     assert len(obstacles(HOSTED, {}, ScopesReading(), (), Successor.LOGIN)) == 2
     for delivery, scopes in ((Delivery(), (served(),)), (Delivery(is_complete=False), ())):
         client = replace(HOSTED, delivery=delivery)
@@ -133,14 +138,14 @@ def test_other_programs_must_restart_and_need_no_keys():
 
 
 def test_a_scope_that_no_successor_covers_keeps_the_former_client():
-    handover, reading = (
-        Handover("all", "patroni", "/pg/", Hold()),
+    rotation, reading = (
+        CredentialRotation("all", "patroni", "/pg/", Hold()),
         ScopesReading((served(), served("b"))),
     )
-    (found,) = without_successor(handover, [HOSTED], reading, ())
+    (found,) = without_successor(rotation, [HOSTED], reading, ())
     assert found.prefixes == ("/pg/b/",)
-    assert not without_successor(handover, [HOSTED], reading, ["b"])
+    assert not without_successor(rotation, [HOSTED], reading, ["b"])
     for paused in (False, True):
         stopped = ScopesReading((served("b", servers=(), paused=paused),))
-        assert bool(without_successor(handover, [HOSTED], stopped, ())) == paused
-    assert without_successor(handover, [], ScopesReading(error="timed out"), ())
+        assert bool(without_successor(rotation, [HOSTED], stopped, ())) == paused
+    assert without_successor(rotation, [], ScopesReading(error="timed out"), ())

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.model import Client, Login, Node
-from etcd_component.plan.delivery import shown
+from etcd_component.plan.delivery import verification
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
@@ -34,14 +34,14 @@ LEADER_SECONDS, POLL_SECONDS = 45.0, 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class Parcel:
+class Payload:
     """What the servers of one client get."""
 
     client: Client
     bundle: ClientBundle
     former_names: tuple[str, ...]
-    proves: shown.Successor
-    """What a handover needs to see in use there."""
+    proves: verification.Successor
+    """What a rotation needs to see in use there."""
 
 
 class ClientOnServer(NamedTuple):
@@ -51,17 +51,17 @@ class ClientOnServer(NamedTuple):
     address: str
 
 
-class _Stop(NamedTuple):
-    parcel: Parcel
+class _Target(NamedTuple):
+    payload: Payload
     server: Node
     spared: tuple[str, ...] = ()
 
     @property
     def place(self) -> ClientOnServer:
-        return ClientOnServer(self.parcel.client.name, self.server.address)
+        return ClientOnServer(self.payload.client.name, self.server.address)
 
 
-class Courier:
+class Deployer:
     """The visits of one update. A server that does not answer once is not visited again."""
 
     def __init__(
@@ -69,15 +69,15 @@ class Courier:
         visit: Visit,
         read: Callable[[], ScopesReading],
         accepted: Collection[str],
-        everybody: Iterable[Parcel],
+        payloads: Iterable[Payload],
     ) -> None:
         """Take the ways to a server and to Patroni's keys, `etcd_accept_demotion`, all clients."""
         self._visit, self._read, self._accepted = visit, read, accepted
         self._silent: dict[Login, str] = {}
-        self._residents: dict[object, dict[str, Parcel]] = defaultdict(dict)
-        for stop in _stops(everybody):
-            for key in stop.server.machine_keys:
-                self._residents[key][stop.parcel.client.name] = stop.parcel
+        self._colocated: dict[object, dict[str, Payload]] = defaultdict(dict)
+        for target in _targets(payloads):
+            for key in target.server.machine_keys:
+                self._colocated[key][target.payload.client.name] = target.payload
         self.reports: dict[ClientOnServer, DeliveryReport] = {}
         """The latest of each."""
         self.written: set[ClientOnServer] = set()
@@ -89,26 +89,26 @@ class Courier:
         """Return the latest reports of a client, by address."""
         return {at.address: each for at, each in self.reports.items() if at.client == client}
 
-    def look(self, parcels: Iterable[Parcel]) -> None:
+    def look(self, payloads: Iterable[Payload]) -> None:
         """Fetch reports, and change nothing."""
-        self._round(_stops(parcels), LOOK)
+        self._round(_targets(payloads), LOOK)
 
-    def deliver(self, parcels: Iterable[Parcel]) -> None:
+    def deliver(self, payloads: Iterable[Payload]) -> None:
         """Write the files, reload each Patroni whose login is new, then restart other programs."""
-        stops = _stops(parcels)
-        self._round(stops, WRITE)
-        due = [stop for stop in stops if self._to_reload(stop)]
-        if patronis := [stop for stop in due if stop.parcel.client.kind == PATRONI]:
+        targets = _targets(payloads)
+        self._round(targets, WRITE)
+        due = [target for target in targets if self._to_reload(target)]
+        if patronis := [target for target in due if target.payload.client.kind == PATRONI]:
             self._reload_replicas_first(patronis)
-        self._restart([stop for stop in due if stop.parcel.client.kind != PATRONI])
+        self._restart([target for target in due if target.payload.client.kind != PATRONI])
 
-    def _reload_replicas_first(self, stops: Sequence[_Stop]) -> None:
+    def _reload_replicas_first(self, targets: Sequence[_Target]) -> None:
         """Order the Patronis and not the servers, since one server may run several scopes."""
         reading = self._read()
-        due = [(stop.place, each) for stop in stops for each in self._to_reload(stop)]
+        due = [(target.place, each) for target in targets for each in self._to_reload(target)]
         replicas = [(at, each) for at, each in due if not _leads(each, reading)]
         primaries = [(at, each) for at, each in due if _leads(each, reading)]
-        self._reload(stops, replicas)
+        self._reload(targets, replicas)
         # In an accepted scope the old login ends anyway, so the primary needs the new one.
         troubled = {
             each.prefix
@@ -116,30 +116,30 @@ class Courier:
             if not (self._has_loaded(at, each) or is_accepted(each.prefix, self._accepted))
         }
         self.spared |= {at for at, each in primaries if each.prefix in troubled}
-        self._reload(stops, [(at, each) for at, each in primaries if each.prefix not in troubled])
+        self._reload(targets, [(at, each) for at, each in primaries if each.prefix not in troubled])
 
     def _reload(
-        self, stops: Iterable[_Stop], chosen: Sequence[tuple[ClientOnServer, ClientProgram]]
+        self, targets: Iterable[_Target], chosen: Sequence[tuple[ClientOnServer, ClientProgram]]
     ) -> None:
         visits = []
-        for stop in stops:
-            if keys := {each.member_key for at, each in chosen if at == stop.place}:
-                others = {each.member_key for each in self.reports[stop.place].programs} - keys
-                visits.append(stop._replace(spared=tuple(sorted(others))))
+        for target in targets:
+            if keys := {each.member_key for at, each in chosen if at == target.place}:
+                others = {each.member_key for each in self.reports[target.place].programs} - keys
+                visits.append(target._replace(spared=tuple(sorted(others))))
         self._round(visits, RELOAD)
 
-    def _restart(self, stops: Sequence[_Stop]) -> None:
+    def _restart(self, targets: Sequence[_Target]) -> None:
         """vip-manager misses a key that is created while it starts, and then takes no address."""
-        missing = self._await_leaders({_leader_key(stop) for stop in stops} - {""})
-        self._round([stop for stop in stops if _leader_key(stop) not in missing], RELOAD)
-        for stop in stops:
-            if (key := _leader_key(stop)) in missing:
-                report = self.reports[stop.place]
+        missing = self._await_leaders({_leader_key(target) for target in targets} - {""})
+        self._round([target for target in targets if _leader_key(target) not in missing], RELOAD)
+        for target in targets:
+            if (key := _leader_key(target)) in missing:
+                report = self.reports[target.place]
                 error = (
                     f"a restart could lose the virtual IP, because the key {key} was not seen."
                     " Fix: update again once `patronictl list` shows the Leader"
                 )
-                self.reports[stop.place] = replace(report, error=report.error or error)
+                self.reports[target.place] = replace(report, error=report.error or error)
 
     def _await_leaders(self, keys: set[str]) -> set[str]:
         """Return those of the keys that a quorum has not confirmed in time."""
@@ -153,12 +153,14 @@ class Courier:
             time.sleep(POLL_SECONDS)
         return keys
 
-    def _to_reload(self, stop: _Stop) -> list[ClientProgram]:
-        parcel = stop.parcel
-        needs_proof = parcel.client.kind == PATRONI and shown.Successor.LOGIN in parcel.proves
+    def _to_reload(self, target: _Target) -> list[ClientProgram]:
+        payload = target.payload
+        needs_proof = (
+            payload.client.kind == PATRONI and verification.Successor.LOGIN in payload.proves
+        )
         return [
             each
-            for each in shown.own_programs([self.reports[stop.place]])
+            for each in verification.own_programs([self.reports[target.place]])
             if each.reload_is_due or (needs_proof and each.is_running and not each.has_loaded_login)
         ]
 
@@ -168,14 +170,15 @@ class Courier:
             for each in self.reports[place].programs
         )
 
-    def _round(self, stops: Iterable[_Stop], mode: Mode) -> None:
-        by_login: dict[Login, list[_Stop]] = defaultdict(list)
-        for stop in stops:
-            by_login[stop.server.login].append(stop)
+    def _round(self, targets: Iterable[_Target], mode: Mode) -> None:
+        by_login: dict[Login, list[_Target]] = defaultdict(list)
+        for target in targets:
+            by_login[target.server.login].append(target)
 
         def ask(login: Login) -> Sequence[DeliveryReport]:
             requests = [
-                replace(_request(stop.parcel, mode), spared=stop.spared) for stop in by_login[login]
+                replace(_request(target.payload, mode), spared=target.spared)
+                for target in by_login[login]
             ]
             if login in self._silent:
                 return [
@@ -184,9 +187,9 @@ class Courier:
                 ]
             # The guest would take a client that it is not asked about for a former name of another.
             keys = by_login[login][0].server.machine_keys
-            residents = {name: each for key in keys for name, each in self._residents[key].items()}
-            others = sorted(residents.keys() - {each.client for each in requests})
-            looks = [_request(residents[name], LOOK) for name in others]
+            colocated = {name: each for key in keys for name, each in self._colocated[key].items()}
+            others = sorted(colocated.keys() - {each.client for each in requests})
+            looks = [_request(colocated[name], LOOK) for name in others]
             return self._visit(login, [*requests, *looks])[: len(requests)]
 
         # Only a bastion or a proxy limits how many logins may begin at once.
@@ -196,43 +199,43 @@ class Courier:
             with ThreadPoolExecutor(_MOST_VISITS) as pool:
                 answers = [*pool.map(ask, by_login)]
         for own, reports in zip(by_login.values(), answers, strict=True):
-            for stop, report in zip(own, reports, strict=True):
-                self._note(stop, report)
+            for target, report in zip(own, reports, strict=True):
+                self._note(target, report)
 
-    def _note(self, stop: _Stop, report: DeliveryReport) -> None:
-        self.reports[stop.place] = report
+    def _note(self, target: _Target, report: DeliveryReport) -> None:
+        self.reports[target.place] = report
         if not report.has_answered:
-            self._silent[stop.server.login] = report.error
+            self._silent[target.server.login] = report.error
         if report.written:
-            self.written.add(stop.place)
+            self.written.add(target.place)
         if any(each.was_reloaded for each in report.programs):
-            self.reloaded.add(stop.place)
+            self.reloaded.add(target.place)
 
 
-def _stops(parcels: Iterable[Parcel]) -> list[_Stop]:
+def _targets(payloads: Iterable[Payload]) -> list[_Target]:
     return [
-        _Stop(parcel, server)
-        for parcel in parcels
-        if parcel.client.delivery
-        for server in parcel.client.delivery.servers
+        _Target(payload, server)
+        for payload in payloads
+        if payload.client.delivery
+        for server in payload.client.delivery.servers
     ]
 
 
-def _request(parcel: Parcel, mode: Mode) -> DeliveryRequest:
-    assert parcel.client.delivery
+def _request(payload: Payload, mode: Mode) -> DeliveryRequest:
+    assert payload.client.delivery
     return request(
-        parcel.bundle,
-        parcel.client.delivery,
+        payload.bundle,
+        payload.client.delivery,
         mode,
-        name=parcel.client.name,
-        former_names=parcel.former_names,
-        tries_login=mode == RELOAD or (mode == WRITE and bool(parcel.proves)),
+        name=payload.client.name,
+        former_names=payload.former_names,
+        tries_login=mode == RELOAD or (mode == WRITE and bool(payload.proves)),
     )
 
 
-def _leader_key(stop: _Stop) -> str:
+def _leader_key(target: _Target) -> str:
     """Return the key of Patroni that a vip-manager follows; empty for any other program or key."""
-    client = stop.parcel.client
+    client = target.payload.client
     key = client.permission.key
     return key if client.kind == VIP_MANAGER and key.endswith("/leader") else ""
 

@@ -1,7 +1,7 @@
-"""The outputs `handovers` and `held_passwords`, which `state/decoding/handovers.py` reads.
+"""The outputs `handovers` and `held_passwords`, which record the credential rotations.
 
-A component registers its outputs once. So Pki has the handovers that an update begins with, and the
-cluster those that it leaves open.
+A component registers its outputs once. So Pki has the rotations that an update begins with, and the
+cluster those that it leaves open. `state/decoding/credential_rotations.py` reads both.
 """
 
 from dataclasses import asdict
@@ -9,22 +9,22 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.plan.delivery.types import DeliveryPlan, Handovers
+from etcd_component.plan.delivery.types import CredentialRotations, DeliveryPlan
 
 
-def outputs(plan: DeliveryPlan, handovers: pulumi.Input[Handovers]) -> dict[str, Any]:
+def outputs(plan: DeliveryPlan, rotations: pulumi.Input[CredentialRotations]) -> dict[str, Any]:
     """Return the outputs by name; nothing for a cluster that has never had `hosts`."""
-    if not (plan.clients or plan.handovers.number):
+    if not (plan.clients or plan.rotations.number):
         return {}
     if plan.hold and pulumi.runtime.is_dry_run():
         # A password that a preview does not know may turn out to be the former one.
         return dict.fromkeys(("handovers", "held_passwords"), pulumi.UNKNOWN)
-    known = pulumi.Output.from_input(handovers)
+    known = pulumi.Output.from_input(rotations)
     passwords = known.apply(lambda it: {each.client: [*each.passwords] for each in it.unfinished})
     return {"handovers": known.apply(_public), "held_passwords": pulumi.Output.secret(passwords)}
 
 
-def _public(handovers: Handovers) -> dict[str, Any]:
+def _public(rotations: CredentialRotations) -> dict[str, Any]:
     unfinished = [
         {
             "client": each.client,
@@ -33,6 +33,6 @@ def _public(handovers: Handovers) -> dict[str, Any]:
             "hold": {part: [*names] for part, names in asdict(each.hold).items()},
             "successors": [*each.successors],
         }
-        for each in handovers.unfinished
+        for each in rotations.unfinished
     ]
-    return {"number": handovers.number, "unfinished": unfinished}
+    return {"number": rotations.number, "unfinished": unfinished}

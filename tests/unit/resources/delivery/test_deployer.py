@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Permission
-from etcd_component.plan.delivery.shown import Successor
+from etcd_component.plan.delivery.verification import Successor
 from etcd_component.render.client_files import ClientBundle
-from etcd_component.resources.delivery import courier
+from etcd_component.resources.delivery import deployer
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.delivery import RELOAD, ClientProgram, DeliveryReport
 from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
@@ -33,12 +33,12 @@ class Servers:
             ClientBundle("etcd", c.name, c.kind, c.permission.key, (), "new", "ca", "cert", "key")
             for c in clients
         )
-        parcels = [
-            courier.Parcel(*each, (), Successor.LOGIN)
+        payloads = [
+            deployer.Payload(*each, (), Successor.LOGIN)
             for each in zip(clients, bundles, strict=True)
         ]
-        done = courier.Courier(self.visit, self.read, (), parcels)
-        done.deliver(parcels)
+        done = deployer.Deployer(self.visit, self.read, (), payloads)
+        done.deliver(payloads)
         return done
 
     def read(self):
@@ -76,8 +76,8 @@ def test_a_failed_replica_spares_only_the_primary_of_its_scope():
 
 
 def test_vip_manager_waits_for_the_leader_key(monkeypatch):
-    monkeypatch.setattr(courier, "POLL_SECONDS", 0)
-    monkeypatch.setattr(courier, "LEADER_SECONDS", NEVER)
+    monkeypatch.setattr(deployer, "POLL_SECONDS", 0)
+    monkeypatch.setattr(deployer, "LEADER_SECONDS", NEVER)
     servers = Servers(ScopesReading(), LEADERLESS, LED)
     servers.deliver(VIP)
     assert servers.events == ["read", "read", "read", "restart", "restart"]
@@ -87,7 +87,7 @@ def test_vip_manager_waits_for_the_leader_key(monkeypatch):
     "reading", [LEADERLESS, ScopesReading(error="timed out"), replace(LED, is_stale=True)]
 )
 def test_vip_manager_keeps_running_without_the_leader_key(monkeypatch, reading):
-    monkeypatch.setattr(courier, "LEADER_SECONDS", 0)
+    monkeypatch.setattr(deployer, "LEADER_SECONDS", 0)
     servers = Servers(reading)
     assert "/pg/a/leader was not seen" in servers.deliver(VIP).reports_of("vip")[PRIMARY].error
     assert "restart" not in servers.events

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery.shown import without_successor
+from etcd_component.plan.delivery.verification import without_successor
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import Finding
@@ -17,17 +17,17 @@ UNFINISHED = FindingType(
 )
 
 
-def handover_findings(view: ClientsView) -> Iterator[Finding]:
-    """Report each handover that the state has, which needs no answer of a server."""
+def rotation_findings(view: ClientsView) -> Iterator[Finding]:
+    """Report each rotation that the state has, which needs no answer of a server."""
     cluster = view.observation.cluster
-    for handover in cluster.handovers.unfinished:
-        held = {"login": handover.hold.users, "certificate": handover.hold.serials}
+    for rotation in cluster.rotations.unfinished:
+        held = {"login": rotation.hold.users, "certificate": rotation.hold.serials}
         what = join_words(word for word, values in held.items() if values) or "role"
         problem = f"etcd may still accept its former {what}, because no update has seen all its"
         problem += " servers use the successor"
-        successors = [e.client for e in cluster.hosted if e.client.name in handover.successors]
-        first = join("; ", map(str, without_successor(handover, successors, view.reading, ())))
+        successors = [e.client for e in cluster.hosted if e.client.name in rotation.successors]
+        first = join("; ", map(str, without_successor(rotation, successors, view.reading, ())))
         if successors and not first:
-            names = join_words(handover.successors)
+            names = join_words(rotation.successors)
             first = by_hand(Action.REFER, f"correct any other finding of {names}")
-        yield Finding(UNFINISHED, problem, view.then_update(first), handover.client)
+        yield Finding(UNFINISHED, problem, view.then_update(first), rotation.client)

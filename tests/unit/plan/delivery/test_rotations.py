@@ -42,8 +42,8 @@ def held(**fields):
     return up(model(**fields), first())
 
 
-def handovers(state, declared):
-    return plan_of(parse(state), declared).delivery.handovers.unfinished
+def rotations(state, declared):
+    return plan_of(parse(state), declared).delivery.rotations.unfinished
 
 
 def serial(state):
@@ -63,34 +63,34 @@ def serial(state):
     ],
 )
 def test_nothing_is_held_without_a_loss_or_a_successor(edit):
-    assert handovers(first(), model(**edit)) == ()
+    assert rotations(first(), model(**edit)) == ()
 
 
 @pytest.mark.parametrize("before", [{}, {"delivery": None}])
 @pytest.mark.parametrize("password", [NEW, None])
 def test_a_password_is_held(before, password):
-    (found,) = handovers(first(**before), model(password=password))
+    (found,) = rotations(first(**before), model(password=password))
     assert (found.hold, found.successors, found.passwords) == (Hold(("tool",)), ("tool",), (OLD,))
 
 
 @pytest.mark.parametrize("generation", [1, 2])
 def test_a_generated_password_changes_with_its_generation(generation):
     declared = model(password=None, password_generation=generation)
-    assert len(handovers(first(password=None), declared)) == generation - 1
+    assert len(rotations(first(password=None), declared)) == generation - 1
 
 
 @pytest.mark.parametrize("before", [{}, {"delivery": None}])
 @pytest.mark.parametrize("prefix", ["/pg/main/", "/pg/", "/pg/main/0/"])
 def test_a_rename_holds_user_role_and_certificate(before, prefix):
     state, keys = first(**before), Permission("readwrite", "prefix", prefix)
-    (found,) = handovers(state, model(name="next", permission=keys))
+    (found,) = rotations(state, model(name="next", permission=keys))
     assert (found.hold, found.successors) == (Hold(("tool",), ("tool",), serial(state)), ("next",))
 
 
 def test_a_certificate_is_held_whether_revoked_by_generation_or_by_serial():
     by_serial = cluster(1, clients=(replace(TOOL, cert_generation=2),), revoked=serial(first()))
     for declared in (model(cert_generation=2, revoked=(1,)), by_serial):
-        (found,) = handovers(first(), declared)
+        (found,) = rotations(first(), declared)
         assert found.hold == Hold(serials=serial(first()))
 
 
@@ -98,7 +98,7 @@ def test_a_certificate_is_held_whether_revoked_by_generation_or_by_serial():
 def test_an_established_client_succeeds_only_one_of_its_scope(kind, count):
     both = (replace(TOOL, kind=kind), replace(TOOL, kind=kind, name="other"))
     state = export(recorded(cluster(1, clients=both)), revealed=True)
-    assert len(handovers(state, cluster(1, clients=both[1:]))) == count
+    assert len(rotations(state, cluster(1, clients=both[1:]))) == count
 
 
 @pytest.mark.parametrize("established", [(), ("a",), ("a", "b")])
@@ -109,15 +109,15 @@ def test_a_namespace_is_handed_to_the_clients_of_its_scopes_whenever_they_were_a
     parts = {name: with_prefix(name, f"/pg/{name}/") for name in "ab"}
     before = (with_prefix("all", "/pg/"), *map(parts.get, established))
     state = export(recorded(cluster(1, clients=before)), revealed=True)
-    (found,) = handovers(state, cluster(1, clients=(*parts.values(),)))
+    (found,) = rotations(state, cluster(1, clients=(*parts.values(),)))
     assert (found.hold.users, found.successors) == (("all",), ("a", "b"))
 
 
 def test_a_change_of_login_holds_the_former_user():
     fields = {"kind": "generic", "login": "certificate", "password": None}
-    (found,) = handovers(first(kind="generic"), model(**fields))
+    (found,) = rotations(first(kind="generic"), model(**fields))
     assert found.hold == Hold(("tool",))
-    (found,) = handovers(first(**fields), model(kind="generic"))
+    (found,) = rotations(first(**fields), model(kind="generic"))
     assert found.hold == Hold(("tool" + CERT_SUFFIX,), (), serial(first(**fields)))
 
 
@@ -132,12 +132,12 @@ def test_a_change_of_login_holds_the_former_user():
         (cluster(1), ()),
     ],
 )
-def test_no_edit_drops_a_handover(declared, successors, is_killed):
+def test_no_edit_drops_a_rotation(declared, successors, is_killed):
     state = copy.deepcopy(held(password=NEW))
     if is_killed:
         former = resource(first(), resource_types.CLUSTER, "etcd")
         resource(state, resource_types.CLUSTER, "etcd").update(former)
-    (found,) = handovers(state, declared)
+    (found,) = rotations(state, declared)
     assert (found.hold.users, found.passwords) == (("tool",), (OLD, NEW))
     assert found.successors == successors
 
@@ -151,7 +151,7 @@ def test_the_summary_does_not_call_a_held_client_removed():
 
 
 def test_a_reverted_rename_holds_both_names():
-    found = handovers(held(name="next"), model())
+    found = rotations(held(name="next"), model())
     assert {each.hold.users: each.successors for each in found} == {
         ("next",): ("tool",),
         ("tool",): ("tool",),
@@ -161,19 +161,19 @@ def test_a_reverted_rename_holds_both_names():
 @pytest.mark.parametrize(
     "edit", [{"password": NEW}, {"name": "next"}, {"cert_generation": 2, "revoked": (1,)}]
 )
-def test_a_finished_handover_does_not_begin_again(edit):
+def test_a_finished_rotation_does_not_begin_again(edit):
     state = copy.deepcopy(held(**edit))
-    assert handovers(state, model(**edit))
+    assert rotations(state, model(**edit))
     ended = {"handovers": {"number": 1, "unfinished": []}}
     resource(state, resource_types.CLUSTER, "etcd")["outputs"] |= ended
-    assert handovers(state, model(**edit)) == ()
+    assert rotations(state, model(**edit)) == ()
 
 
 def test_the_old_password_is_recorded_as_a_secret():
     assert OLD not in json.dumps(replace_secrets(held(password=NEW), lambda _: ""))
 
 
-def test_a_release_that_knows_no_handover_refuses_a_state_with_one(monkeypatch):
+def test_a_release_that_knows_no_rotation_refuses_a_state_with_one(monkeypatch):
     states = [each["deployment"] for each in (first(), held(password=NEW))]
     formats.require_known(states[1])
     monkeypatch.setattr(formats, "_KNOWN", ("0.2", "0.3"))
@@ -183,7 +183,7 @@ def test_a_release_that_knows_no_handover_refuses_a_state_with_one(monkeypatch):
 
 
 @pytest.mark.parametrize(("kind", "end"), [("patroni", "are stopped"), ("generic", "stop working")])
-def test_the_preview_announces_the_end_of_a_handover_that_has_lost_its_hosts(kind, end):
+def test_the_preview_announces_the_end_of_a_rotation_that_has_lost_its_hosts(kind, end):
     state = up(model(kind=kind, password=NEW), first(kind=kind))
     plan = plan_of(parse(state), model(kind=kind, password=NEW, delivery=None))
     (sentence,) = (each for each in deliveries.changes(plan) if "credentials of tool" in each)
